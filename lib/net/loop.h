@@ -110,6 +110,9 @@ bool loop_has_time(const struct loop *loop);
  */
 void loop_turn_request(struct loop *loop, struct loop_turn *turn, loop_fn *call, void *arg);
 
+/* Return whether any turn is waiting. After loop_stop, return false. */
+bool loop_has_turns(const struct loop *loop);
+
 /* Return whether the turn has been requested, and its callback has not begun. */
 static inline bool loop_turn_is_waiting(const struct loop_turn *turn)
 {
@@ -124,6 +127,9 @@ static inline void loop_turn_cancel(struct loop_turn *turn)
 
 /*
  * Call on_signal whenever the signal arrives, for the life of the loop. At most LOOP_SIGNALS_MAX.
+ *
+ * SIGTERM and SIGINT queue behind the turns that are waiting, so that a shutdown does not overtake
+ * requests that arrived before it. A repetition of the signal ends that wait.
  */
 enum {
 	LOOP_SIGNALS_MAX = 8

@@ -31,7 +31,7 @@ struct http_handover {
 	 */
 	size_t (*on_input)(struct http_request *carrier, struct span bytes);
 	void (*on_sweep)(struct http_request *carrier); /* once a second; must not close it */
-	void (*on_drain)(struct http_request *carrier); /* see http_server_drain */
+	void (*on_drain)(struct http_request *carrier); /* see http_server_drain; may repeat */
 	bool (*is_waiting)(const struct http_request *carrier); /* see http_server_waiting */
 };
 

@@ -199,7 +199,8 @@ void http_server_adopt(struct http_server *server, struct stream *stream,
 
 /*
  * Stop accepting, close the idle connections, and close the others after their current response.
- * The application must end its streams itself.
+ * Requests that have arrived and wait for a turn are still served. The application must end its
+ * streams itself.
  */
 void http_server_drain(struct http_server *server);
 

@@ -4,6 +4,8 @@
  */
 #include "net/loop.h"
 
+#include <signal.h>
+
 #include "unit/fake_clock.h"
 #include "unit/unit.h"
 
@@ -152,4 +154,35 @@ static void test_loop_turn__a_timer_fires_between_two_slices(void **state)
 	loop_timer_free(timer);
 	loop_free(story.loop);
 	fake_clock_end();
+}
+
+static void say_signal(void *arg)
+{
+	say(arg, 'S');
+}
+
+static void test_loop_turn__a_termination_signal_follows_the_waiting_turns(void **state)
+{
+	struct story story;
+
+	(void)state;
+	begin(&story);
+	loop_signal(story.loop, SIGTERM, say_signal, &story);
+	(void)add_client(&story, 'a', 3);
+	(void)add_client(&story, 'b', 1);
+	assert_int_equal(raise(SIGTERM), 0);
+	expect_story(&story, "|abSaa");
+}
+
+static void test_loop_turn__a_second_termination_signal_does_not_wait(void **state)
+{
+	struct story story;
+
+	(void)state;
+	begin(&story);
+	loop_signal(story.loop, SIGTERM, say_signal, &story);
+	(void)add_client(&story, 'a', 1);
+	assert_int_equal(raise(SIGTERM), 0);
+	assert_int_equal(raise(SIGTERM), 0);
+	expect_story(&story, "|SSa");
 }

@@ -241,6 +241,55 @@ static void test_grpc_server__large_uploads_take_turns(void **state)
 	end();
 }
 
+static void test_grpc_server__draining_serves_calls_that_wait_for_a_turn(void **state)
+{
+	(void)state;
+	begin(65535);
+	client_sync(&c);
+	w.cost_us = 1000 * LOOP_SLICE_MS;
+	for (int i = 0; i < 10; i++) {
+		uint32_t id = put_headers(&c, CALL("/echo"));
+
+		put_data(&c, id, HELLO);
+		put_end(&c, id);
+	}
+	UNTIL(&c, w.calls > 0);
+	assert_true(w.calls < 10);
+	http_server_drain(w.http);
+	UNTIL(&c, http_server_waiting(w.http) == 0);
+	assert_int_equal(w.calls, 10);
+	expect_end(&c, 19, "grpc-status: 0\n");
+	UNTIL(&c, c.has_goaway);
+	end();
+}
+
+static void test_grpc_server__draining_serves_http_requests_that_wait_for_a_turn(void **state)
+{
+	static const char request[] = "GET / HTTP/1.1\r\n\r\n";
+	struct client plain;
+	char response[13] = "";
+
+	(void)state;
+	begin(65535);
+	client_connect(&plain, &w);
+	client_sync(&c);
+	/* The calls use up both time slices of an iteration. */
+	w.cost_us = 1000 * LOOP_SLICE_MS;
+	for (int i = 0; i < 10; i++)
+		put_headers(&c, CALL("/chat"));
+	assert_int_equal(send(c.fd, c.out.data, c.out.size, 0), c.out.size);
+	buf_reset(&c.out);
+	assert_int_equal(send(plain.fd, request, strlen(request), 0), strlen(request));
+	client_step(&c);
+	assert_int_equal(recv(plain.fd, response, 1, 0), -1);
+	http_server_drain(w.http);
+	UNTIL(&c, http_server_waiting(w.http) == 0);
+	assert_int_equal(recv(plain.fd, response, 12, 0), 12);
+	assert_string_equal(response, "HTTP/1.1 204");
+	client_close(&plain);
+	end();
+}
+
 static void test_grpc_server__pieces_follow_the_window(void **state)
 {
 	(void)state;
