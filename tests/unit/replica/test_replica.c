@@ -569,6 +569,53 @@ static void test_replica__an_expired_lease_deletes_its_keys(void **state)
 	replicas_end(&c);
 }
 
+static uint64_t renewal_ms;
+
+static bool is_renewal_due(struct replicas *c)
+{
+	(void)c;
+	return clock_now_ms() >= renewal_ms;
+}
+
+/* Return whether a lease survives a stall if its renewal is read delay_ms after that stall. */
+static bool lease_survives_stall(uint64_t delay_ms, bool do_clients_wait)
+{
+	struct replicas c = { 0 };
+	struct tally t = { .asked = 1 };
+	struct loop_turn turn = { 0 };
+	struct kv_entry entry = { .type = KV_ENTRY_LEASE_GRANT, .lease = 5, .ttl_s = 2 };
+	bool has_survived;
+
+	replicas_make(&c, "raft", 1);
+	c.user = &t;
+	replica_write(c.members[0].replica, &entry, REPLICAS_PATIENCE_MS, count, &t);
+	replicas_until(&c, all_answered);
+	fake_clock_advance_ms(3000);
+	/* This turn keeps waiting, because replicas_pump stops the loop in every iteration. */
+	if (do_clients_wait)
+		loop_turn_request(c.loop, &turn, replicas_pulse, NULL);
+	renewal_ms = clock_now_ms() + delay_ms;
+	replicas_until(&c, is_renewal_due);
+	assert_int_equal(loop_turn_is_waiting(&turn), do_clients_wait);
+	loop_turn_cancel(&turn);
+	entry = (struct kv_entry){ .type = KV_ENTRY_LEASE_RENEW, .lease = 5 };
+	t.asked++;
+	replica_write(c.members[0].replica, &entry, REPLICAS_PATIENCE_MS, count, &t);
+	replicas_until(&c, all_answered);
+	has_survived = kv_lease_find(replica_kv(c.members[0].replica), 5) != NULL;
+	replicas_end(&c);
+	return has_survived;
+}
+
+static void test_replica__after_a_stall_expiry_waits_for_queued_renewals(void **state)
+{
+	(void)state;
+	assert_true(lease_survives_stall(1000, true));
+	assert_false(lease_survives_stall(2500, true)); /* busy clients cannot keep a lease alive */
+	assert_true(lease_survives_stall(100, false));
+	assert_false(lease_survives_stall(500, false));
+}
+
 static bool have_ten_seconds_passed(struct replicas *c)
 {
 	(void)c;
