@@ -97,7 +97,12 @@ static void close_connection(struct control_connection *c)
 
 static void on_timeout(void *arg)
 {
-	close_connection(arg);
+	struct control_connection *c = arg;
+
+	if (loop_turn_is_waiting(&c->turn)) /* the client waits for the server, so check again */
+		loop_timer_set(c->timer, 0);
+	else
+		close_connection(c);
 }
 
 /* The ID is not translated to a name, because the user database may be on an unreachable host. */

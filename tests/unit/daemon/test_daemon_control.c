@@ -138,3 +138,16 @@ static void test_control__a_request_that_waits_for_its_turn_is_not_evicted(void 
 	end_requests(&h);
 	expect_answers(&h, 4 * LOOP_SLICE_MS);
 }
+
+static void test_control__a_request_that_arrived_during_a_stall_does_not_time_out(void **state)
+{
+	struct host h;
+
+	(void)state;
+	start(&h);
+	add_clients(&h);
+	run_iteration(&h);
+	end_requests(&h);
+	fake_clock_advance_ms(60000);
+	expect_answers(&h, 2 * LOOP_SLICE_MS);
+}
