@@ -13,11 +13,13 @@
 
 enum {
 	PREFACE_BYTES = 24,
+	TYPE_DATA = 0,
 	TYPE_HEADERS = 1,
 	TYPE_SETTINGS = 4,
 	TYPE_CONTINUATION = 9,
 	SETTING_BYTES = 6, /* one entry of a SETTINGS frame */
 	STREAMS_PER_CREDIT = 64, /* of the streams whose windows a setting may adjust */
+	DATA_BYTES_PER_CREDIT = 256,
 	FATAL_COST = 2 * GRPC_CREDIT_MAX /* more than any client can pay */
 };
 
@@ -49,6 +51,17 @@ static int64_t frame_cost(struct grpc_meter *m, size_t stream_count)
 	return 1;
 }
 
+/*
+ * Give credit for the payload of DATA frames. It counts however a proxy has split it, and even if
+ * its call has just been refused, which the client cannot know yet.
+ */
+static void credit_data(struct grpc_meter *m, size_t size)
+{
+	m->data_bytes += (uint32_t)size;
+	grpc_meter_add(m, m->data_bytes / DATA_BYTES_PER_CREDIT);
+	m->data_bytes %= DATA_BYTES_PER_CREDIT;
+}
+
 size_t grpc_meter_scan(struct grpc_meter *m, struct span input, size_t stream_count,
 		       uint64_t now_ms)
 {
@@ -66,6 +79,8 @@ size_t grpc_meter_scan(struct grpc_meter *m, struct span input, size_t stream_co
 		/* Skip the payload of the current frame, if any remains. */
 		used += skipped;
 		m->payload_left -= (uint32_t)skipped;
+		if (m->header[3] == TYPE_DATA)
+			credit_data(m, skipped);
 		if (skipped > 0)
 			continue;
 		/* Otherwise collect the next frame's header, one byte at a time. */

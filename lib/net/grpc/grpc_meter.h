@@ -3,10 +3,10 @@
  * net/grpc.
  *
  * Each connection has a balance of credit. Every frame from the client costs credit, even a frame
- * that libnghttp2 ignores. The balance grows as time passes, and with each call and each message in
- * either direction. A flood of any kind therefore uses up the credit, which ends the connection. A
- * normal gRPC client earns enough for the pings, settings and window updates that accompany its
- * data.
+ * that libnghttp2 ignores. The balance grows as time passes, with the bytes of data received, and
+ * with each call and each message in either direction. A flood of frames therefore uses up the
+ * credit, which ends the connection. A normal gRPC client earns enough for the pings, settings and
+ * window updates that accompany its data.
  */
 #ifndef NET_GRPC_GRPC_METER_H
 #define NET_GRPC_GRPC_METER_H
@@ -29,6 +29,7 @@ struct grpc_meter {
 	uint64_t refilled_ms;
 	uint32_t payload_left; /* of the current frame, or of the preface */
 	uint32_t block_bytes; /* of the latest header block */
+	uint32_t data_bytes; /* of DATA frames, too few to have earned credit yet */
 	uint8_t header[GRPC_FRAME_HEADER_BYTES];
 	uint8_t header_size;
 };

@@ -41,6 +41,7 @@ struct grpc_stream {
 	bool is_frame_refundable; /* the arriving DATA frame earns its cost back */
 	bool has_headers; /* those of the response have been submitted */
 	bool has_sent_data;
+	bool may_finish_input; /* the call was refused, but the client is not asked to stop */
 	bool needs_on_drained; /* on_drained is due */
 	unsigned status;
 	char *text; /* of the status, while it waits behind the queue; may be NULL */

@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "codec/hash/xxh.h"
 #include "net/limit.h"
 
@@ -67,6 +68,15 @@ void http_budget_hold(struct http_budget *b, struct http_source *source, enum ht
 bool http_budget_is_over(const struct http_budget *b, enum http_held kind)
 {
 	return b->bytes[kind] > bytes_max[kind];
+}
+
+uint64_t http_budget_room(const struct http_budget *b, const struct http_source *source,
+			  enum http_held kind)
+{
+	uint64_t room = bytes_max[kind] - num_min(b->bytes[kind], bytes_max[kind]);
+	uint64_t share = bytes_max[kind] / 2;
+
+	return source == NULL ? room : num_min(room, share - num_min(source->bytes[kind], share));
 }
 
 bool http_source_is_over(const struct http_source *source, enum http_held kind)

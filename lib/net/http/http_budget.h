@@ -48,6 +48,10 @@ void http_budget_hold(struct http_budget *b, struct http_source *source, enum ht
 /* Return whether the total exceeds LIMIT_HTTP_REQUESTS_BYTES or LIMIT_HTTP_ANSWERS_BYTES. */
 bool http_budget_is_over(const struct http_budget *b, enum http_held kind);
 
+/* Return how many more bytes a client of this source may hold. source may be NULL. */
+uint64_t http_budget_room(const struct http_budget *b, const struct http_source *source,
+			  enum http_held kind);
+
 /* Return whether source uses more than half of the budget. Return false if it is NULL. */
 bool http_source_is_over(const struct http_source *source, enum http_held kind);
 

@@ -54,6 +54,9 @@ void http_handover_set_busy(struct http_request *carrier, bool is_busy);
 void http_handover_hold(struct http_request *carrier, uint64_t request_bytes, uint64_t answer_bytes,
 			uint64_t due_ms);
 
+/* Return how many more bytes of requests the connection can hold within the budgets. */
+uint64_t http_handover_request_room(const struct http_request *carrier);
+
 /* Return whether the connection will be closed at the end of the iteration. */
 bool http_handover_is_broken(const struct http_request *carrier);
 

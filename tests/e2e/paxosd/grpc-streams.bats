@@ -11,6 +11,7 @@ teardown()
 {
 	kill_all
 	stop_members
+	end_jobs
 }
 
 launch_one()
@@ -70,4 +71,41 @@ check_streams()
 	echo "SEED=$seed"
 	launch_one --watch-progress-notify-interval 100ms --keep-size 1G
 	run_python models/watch_model.py "${WATCH_WRITES:-450}" "$seed" "http://$net.1:2379"
+}
+
+# start_behind_haproxy: start a member, and set `proxy` to the URL of an HTTP/2 proxy for it.
+start_behind_haproxy()
+{
+	local port
+
+	needs_program haproxy
+	start --data d
+	port=$(free_port)
+	cat >haproxy.cfg <<-END
+		global
+		 maxconn 100
+		 tune.h2.max-concurrent-streams 1000
+		listen store
+		 mode http
+		 bind 127.0.0.1:$port proto h2
+		 timeout connect 1m
+		 timeout client 1h
+		 timeout server 1h
+		 server member ${HOLDFAST_STORE#http://} proto h2
+	END
+	haproxy -db -f haproxy.cfg >>log 2>&1 3>&- 4>&- &
+	proxy=http://127.0.0.1:$port
+	wait_until 120 bash -c ": </dev/tcp/127.0.0.1/$port"
+}
+
+@test "paxosd: behind HAProxy, many large puts on one connection succeed" {
+	start_behind_haproxy
+	run_python put_burst.py "$proxy" 40
+	assert_equal "$(sort -u <<<"$output")" OK
+}
+
+@test "paxosd: behind HAProxy, puts beyond the memory budget fail without their connection" {
+	start_behind_haproxy
+	run_python put_burst.py "$proxy" 300
+	assert_equal "$(sort -u <<<"$output" | grep -v -x RESOURCE_EXHAUSTED)" OK
 }

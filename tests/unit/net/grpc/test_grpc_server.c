@@ -241,6 +241,48 @@ static void test_grpc_server__large_uploads_take_turns(void **state)
 	end();
 }
 
+/* Let the server sweep its connections once. */
+static void pass_a_second(void)
+{
+	fake_clock_advance_ms(1000);
+	client_step(&c);
+	client_sync(&c);
+}
+
+static void answer_ping(void)
+{
+	put_frame(&c, NGHTTP2_PING, NGHTTP2_FLAG_ACK, 0, SPAN_LITERAL("\0\0\0\0\0\0\0\0"));
+	client_sync(&c);
+}
+
+static void test_grpc_server__uploads_stop_waiting_only_if_a_live_client_is_blocked(void **state)
+{
+	struct buf message = make_message(2 << 20);
+
+	(void)state;
+	begin(65535);
+	for (int i = 0; i < 10; i++)
+		put_data(&c, put_headers(&c, CALL("/wait")), span_of(message.data, 60000));
+	client_sync(&c);
+	/* The client pauses, and a sweep falls between its first two frames after the pause. */
+	for (int i = 0; i < 3; i++)
+		pass_a_second();
+	fake_clock_advance_ms(999);
+	answer_ping();
+	fake_clock_advance_ms(1);
+	client_sync(&c);
+	put_data(&c, 1, span_of(message.data + 60000, 1000));
+	client_sync(&c);
+	pass_a_second();
+	assert_int_equal(c.seen[17].window, 0);
+	answer_ping();
+	pass_a_second();
+	assert_true(c.seen[17].window >= 2 << 20);
+	assert_true(c.seen[19].window >= 2 << 20);
+	buf_release(&message);
+	end();
+}
+
 static void test_grpc_server__draining_serves_calls_that_wait_for_a_turn(void **state)
 {
 	(void)state;
