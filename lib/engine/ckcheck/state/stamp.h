@@ -72,8 +72,8 @@ bool stamp_keeps_mtime(const struct stamp *now, const struct stamp *then);
 bool stamp_owners_differ(const struct stamp *a, const struct stamp *b);
 
 /*
- * Compare a file's current mtime (`now`) with the recorded one (`then`). The ctime decides doubtful
- * cases, such as an mtime in the future.
+ * Compare a file's current mtime (`now`) with the recorded one (`then`). The ctime and the clock
+ * decide doubtful cases, such as an mtime in the future.
  */
 enum stamp_age stamp_age(const struct stamp *now, const struct stamp *then);
 
