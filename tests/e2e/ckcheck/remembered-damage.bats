@@ -229,6 +229,136 @@ assert_kept()
 	diff -r p backup
 }
 
+# rotate FIRST LAST: give the files p/FIRST to p/LAST-1 the next number, and create a new p/FIRST.
+rotate()
+{
+	local i
+
+	for ((i = $2; i > $1; i--)); do
+		mv "p/$((i - 1))" "p/$i"
+	done
+	echo "$((++rotations))" >"p/$1"
+}
+
+@test "ckcheck update: a failure does not spread along a chain of renames" {
+	cp S before
+	tamper p/7
+	run -1 update
+	rotate 1 7
+	touch -d 2010-01-01 p/1
+	for _ in 1 2; do
+		run -1 --separate-stderr update
+		assert_equal "$(sort <<<"$output")" $'FAILED\tp/6\nFAILED\tp/7'
+		run -1 ckcheck scrub -q S
+		run -1 ckcheck status S
+		assert_equal "$(grep ^waiting <<<"$output" | cut -f 2)" "$(printf 'p/%s\n' {1..5})"
+	done
+	cmp S before
+	update --accept p/7
+	ckcheck audit -q S p
+	run -0 ckcheck status S
+	[[ $output != *waiting* ]]
+}
+
+@test "ckcheck update: one --accept records a rename over a FAILED file and its successor" {
+	tamper p/2
+	run -1 update
+	rotate 1 2
+	run -1 update
+	update --accept p/2
+	ckcheck audit -q S p
+}
+
+@test "ckcheck update: an intact copy of a FAILED file does not free its name" {
+	tamper p/1
+	run -1 update
+	cp -a backup/1 p/copy
+	echo more >>p/1
+	assert_remembered 1
+}
+
+@test "ckcheck update: the failure of an emptied log does not spread to the rotated logs" {
+	: >p/1
+	run update
+	assert_output_has $'EMPTIED\tp/1'
+	for _ in 1 2 3; do
+		echo more >>p/1
+		run -1 update
+		rotate 1 4
+		run -1 --separate-stderr update
+		assert_output_is $'FAILED\tp/1'
+	done
+}
+
+@test "ckcheck update: a new hard link to a damaged file gets the old checksum" {
+	rot p/1
+	ln p/1 p/first
+	run -1 update
+	assert_output_has $'FAILED\tp/first'
+	ln p/1 p/second
+	ln -f p/1 p/2
+	run -1 update --max-changes 100%
+	run -1 grep -F "$(sha256sum <p/1 | cut -c -64)" S
+	ckcheck scrub -q --restore p/first --restore p/second S
+	cmp p/first backup/1
+	cmp p/second backup/1
+}
+
+@test "ckcheck update: a new hard link to a doubtful file with an older mtime fails" {
+	overwrite p/1
+	touch -d 2010-01-01 p/1
+	ln p/1 p/link
+	run -1 update
+	assert_output_has $'FAILED\tp/link'
+}
+
+@test "ckcheck update: a hard link to a damaged file fails if it arrives without a new ctime" {
+	mkdir outside
+	ln p/1 outside/link
+	update
+	rot p/1
+	mv outside p
+	run -1 ckcheck update -q S p
+	assert_output_has $'FAILED\tp/outside/link'
+}
+
+@test "ckcheck update: an older file can take the name of a file that has moved" {
+	rotate 1 2
+	touch -d 2010-01-01 p/1
+	update
+	ckcheck audit -q S p
+}
+
+@test "ckcheck update: files that are renumbered in place have moved" {
+	for i in 1 2 3; do
+		touch -d "2020-02-0$i 12:00:00" "p/$i" "backup/$i"
+	done
+	update
+	cp -p backup/1 p/2
+	cp -p backup/2 p/3
+	cp -p backup/3 p/1
+	update --max-changes 0
+	ckcheck audit -q S p
+	# A damaged file must not pass for a new one that takes a free name.
+	cp -p backup/3 p/2
+	cp -p backup/1 p/3
+	cp -p backup/2 p/1
+	tamper p/1
+	run -1 update
+	assert_output_has $'FAILED\tp/1'
+}
+
+@test "ckcheck update: a damaged file keeps its checksum if it gets the inode of its new name" {
+	touch -d '2020-02-01 12:00:00.123456789' p/1
+	update
+	cp -p p/1 p/2
+	tamper p/2
+	rm p/1
+	run -1 update
+	ckcheck scrub -q --restore p/2 S
+	cmp p/2 backup/1
+}
+
 @test "ckcheck update: neither a scrub nor a restore hides a chain of renames" {
 	cp S before
 	move_over_failed

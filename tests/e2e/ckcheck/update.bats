@@ -78,11 +78,11 @@ hint: their entries are kept; only if the files were deleted deliberately, use -
 	ckcheck update SUMS tree || true
 	damage tree/b
 	run_tool ckcheck update -q SUMS tree
-	assert_output_is $'FAILED\ttree/a\nFAILED\ttree/b'
+	assert_equal "$(sort <<<"$output")" $'FAILED\ttree/a\nFAILED\ttree/b'
 	cmp SUMS old
 	run_tool ckcheck update --accept tree/a --accept tree/b SUMS tree
 	assert_status 0
-	assert_output_is $'CHANGED\ttree/a\nCHANGED\ttree/b'
+	assert_equal "$(sort <<<"$output")" $'CHANGED\ttree/a\nCHANGED\ttree/b'
 }
 
 @test "ckcheck update: damage to a file that was just written is not recorded" {

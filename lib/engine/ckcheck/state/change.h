@@ -33,7 +33,8 @@ enum copy_mark {
 	MARK_CHANGED = 2, /* a newer mtime and different contents */
 	MARK_REPLACED = 4, /* with either of those: a new or unknown inode */
 	MARK_TIED = 8, /* the same contents, written in the same clock tick as the manifest */
-	MARK_NEW = 16 /* not listed before this update, and therefore not counted */
+	MARK_NEW = 16, /* not listed before this update, and therefore not counted */
+	MARK_WAITING = 32 /* the last update could not record its rename; no evidence of a copy */
 };
 
 struct copy_counts {

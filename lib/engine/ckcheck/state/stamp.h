@@ -54,11 +54,14 @@ bool stamp_equal(const struct stamp *a, const struct stamp *b);
  */
 bool stamp_is_dependable(const struct subtree *tree, const char *path);
 
+/* Return whether a recorded stamp is that of a file that has been empty during its failure. */
+bool stamp_is_emptied(const struct stamp *s);
+
 /*
  * Return the stamp to record for a file that failed verification. `now` is its current stamp, and
  * `then` its recorded one. The result follows the file, so that a later rename is recognized. It
  * keeps the mtime and access of `then`, and has a ctime only while the file is unchanged since it
- * matched.
+ * matched. Once its size is 0, it stays 0.
  */
 struct stamp stamp_of_failed(const struct stamp *now, const struct stamp *then);
 

@@ -114,11 +114,22 @@ static void add_field(struct row *row, const char *name, const struct field *f)
 		row_time(row, name, f->number);
 }
 
-/* Return the name of the failure of the file with this index, or NULL if it has not failed. */
+/* Return whether a failure has kept the last update from recording the rename of this file. */
+static bool is_waiting(const struct manifest_edit *edit, size_t index)
+{
+	const enum file_condition condition = archive_status_condition(edit, index);
+
+	return (condition == CONDITION_EDITED || condition == CONDITION_MISSING) &&
+	       (edit->items[index].marks & MARK_WAITING) != 0;
+}
+
+/* Return the condition with which status lists this line's file, or NULL if it is not listed. */
 static const char *failure_of(const struct manifest_edit *edit, size_t index)
 {
 	if (archive_status_is_removed(edit, index))
 		return "missing";
+	if (is_waiting(edit, index))
+		return "waiting";
 	return failure_names[archive_status_condition(edit, index)];
 }
 

@@ -20,7 +20,13 @@ const char *classify_claim_entry(struct update *u, size_t index);
 void classify_unreadable_file(struct update *u, const struct update_job *job);
 
 /*
- * Classify the listed files that still have their inodes. The other differences wait until the
+ * Return the entry that may know an unlisted file by another name, or NULL if the file is new. The
+ * result is valid until the next call.
+ */
+const struct origin *classify_find_unlisted(struct update *u, const struct difference *d);
+
+/*
+ * Classify the listed files that show no sign of a rename. The other differences wait until the
  * directories have been walked, because the previous file may turn up there under a new name.
  * Edits are reported but not yet recorded, so that no checkpoint contains them.
  */

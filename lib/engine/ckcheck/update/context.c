@@ -102,6 +102,11 @@ bool update_must_keep(const struct update *u, const struct manifest_edit_line *l
 	return line_verdict_has_failed(&u->lines, line) && !update_is_named(u, line->name);
 }
 
+bool update_is_waiting(const struct update *u, const struct manifest_edit_line *line)
+{
+	return u->lines.items[line->first].is_held && !line_verdict_has_failed(&u->lines, line);
+}
+
 bool update_save(struct update *u)
 {
 	enum exit_code code = EXIT_YES;

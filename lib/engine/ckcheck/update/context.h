@@ -122,6 +122,9 @@ void update_warn_of_unmatched(const struct update *u);
  */
 bool update_must_keep(const struct update *u, const struct manifest_edit_line *line);
 
+/* Return whether the entry stays unchanged because a failure blocks the move of its file. */
+bool update_is_waiting(const struct update *u, const struct manifest_edit_line *line);
+
 /*
  * Save what has changed in the manifest, the state and the log, or nothing in a dry run. Before the
  * first change to an existing manifest, copy it to MANIFEST.previous. Return false, after logging

@@ -39,3 +39,33 @@ struct difference difference_of_job(const struct update_job *job, uint32_t algs,
 				    .algs = algs,
 				    .digests = buffer };
 }
+
+bool difference_matches(const struct difference *d, const struct manifest_edit *lines, size_t index)
+{
+	bool is_compared = false;
+
+	do {
+		const struct manifest_edit_line *l = &lines->items[index];
+		uint32_t alg = manifest_edit_alg_of(lines, l) & d->algs;
+
+		if (alg != 0 &&
+		    memcmp(difference_digest(d, alg), l->digest.data, l->digest.len) != 0)
+			return false;
+		is_compared |= alg != 0;
+		index = l->next; /* the next line with the same name, or 0 */
+	} while (index != 0);
+	return is_compared;
+}
+
+bool difference_is_link(const struct difference *d, const struct manifest_edit *lines, size_t index)
+{
+	const struct manifest_edit_line *l = &lines->items[index];
+	struct stat listed, own;
+
+	if (l->state != LINE_KEPT || (d->line != NO_LINE && lines->items[d->line].first == index))
+		return false;
+	return subtree_stat_regular(&lines->tree, l->name, &listed) == 0 &&
+	       listed.st_ino == d->stamp.inode &&
+	       subtree_stat_regular(&lines->tree, d->path, &own) == 0 &&
+	       own.st_dev == listed.st_dev;
+}

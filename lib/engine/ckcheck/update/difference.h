@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 #include "base/assert.h"
+#include "engine/ckcheck/manifest/manifest_edit.h"
 #include "engine/ckcheck/scan/hash_file.h"
 #include "engine/ckcheck/state/stamp.h"
 
@@ -43,5 +44,17 @@ const uint8_t *difference_digest(const struct difference *d, uint32_t alg);
 /* Describe a file that was hashed with `algs`. The result points into `job` and `buffer`. */
 struct difference difference_of_job(const struct update_job *job, uint32_t algs,
 				    uint8_t buffer[static DIGEST_COUNT * LIMIT_DIGEST_BYTES]);
+
+/*
+ * Return whether the file matches the entry whose first line has this index. Only the lines whose
+ * algorithms were computed for the file are compared. There must be at least one, and all must
+ * match.
+ */
+bool difference_matches(const struct difference *d, const struct manifest_edit *lines,
+			size_t index);
+
+/* Return whether the name of the entry at this index is now another hard link to the file. */
+bool difference_is_link(const struct difference *d, const struct manifest_edit *lines,
+			size_t index);
 
 #endif

@@ -93,7 +93,9 @@ void missing_resolve(struct update *u)
 
 		if (l->state != LINE_MISSING || l->first != i)
 			continue; /* not the first line of a missing file */
-		if (may_remove(u, l)) {
+		if (update_is_waiting(u, l)) {
+			l->condition = CONDITION_EDITED; /* its file has another name */
+		} else if (may_remove(u, l)) {
 			l->state = LINE_REMOVED;
 			u->lines.is_changed = true;
 			update_report_change(u, "REMOVED", l->name, NULL);
