@@ -6,6 +6,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/store
 load ../../lib/databases
 load ../../lib/dies
 load ../../lib/coordinator
@@ -21,6 +22,11 @@ setup_file()
 teardown_file()
 {
 	stop_databases
+}
+
+teardown()
+{
+	[ -z "${store_pid:-}" ] || stop_store "$store_pid"
 }
 
 setup()
@@ -412,6 +418,71 @@ crash_in_commit()
 	has 1000 1000
 }
 
+# abort_with_reused_id OPTION...: crash PostgreSQL while it prepares the transfer, and let another
+# client commit with the branch's transaction ID. Leave the coordinator stopped, and set
+# coordinator to its process ID. As above, this can take several attempts.
+abort_with_reused_id()
+{
+	local txid
+
+	transfer
+	for _ in {1..10}; do
+		hold_prepare
+		tpc-coord run --log log -t 120 --id move "$@" plan >out 2>err 3>&- 4>&- &
+		coordinator=$!
+		wait_until 60 is_preparing
+		txid=$(pg "select backend_xid from pg_stat_activity where wait_event = 'advisory'")
+		kill -STOP "$coordinator"
+		crash pg
+		wait_for pg
+		let_go # this commits, with the next free ID
+		[ "$(pg "select txid_status($txid)")" != committed ] || return 0
+		kill -CONT "$coordinator"
+		wait "$coordinator" || tpc-coord recover --log log
+	done
+	fail 'the server has not reused the ID'
+}
+
+# The coordinator has logged its abort, and has failed to roll back the ledger.
+is_aborting()
+{
+	grep -rqs 'ledger: rollback failed' log
+}
+
+# check_reused_id OPTION...: neither the coordinator nor a recovery reports a mixed outcome.
+check_reused_id()
+{
+	abort_with_reused_id "$@"
+	kill -CONT "$coordinator"
+	wait "$coordinator" || :
+	assert_equal "$(cut -f 2 out)" aborted
+	tpc-coord recover --log log "$@"
+	has 1000 1000
+
+	abort_with_reused_id "$@"
+	crash_and_hold pg
+	kill -CONT "$coordinator"
+	wait_until 60 is_aborting
+	kill -KILL "$coordinator"
+	wait "$coordinator" || :
+	resume pg
+	wait_for pg
+	run_tool tpc-coord recover --log log "$@"
+	assert_status 0
+	assert_output_has $'\taborted\t-'
+	has 1000 1000
+}
+
+@test "tpc-coord: an abort is not mixed if PostgreSQL reuses the branch's ID after a crash" {
+	check_reused_id
+}
+
+@test "tpc-coord --store: an abort is not mixed if PostgreSQL reuses the branch's ID" {
+	allow_participants "$pg_address" "$my_address"
+	start_store paxosd
+	check_reused_id --store "$store_url"
+}
+
 # begin [OPTION...]: start the transfer and return once both databases have prepared it. It
 # continues when a line is written to the FIFO go. Its output goes to the file out, and its exit
 # status to code.
@@ -472,6 +543,22 @@ finish()
 	finish 123
 	has 980 1020
 	grep 'shop' err
+}
+
+@test "tpc-coord: recovery detects a manual commit of an aborted branch despite a crash" {
+	begin --id move
+	pg "commit prepared '$in_ledger'"
+	crash_and_hold pg
+	kill -TERM "$(cat pid)"
+	wait_until 60 is_aborting
+	kill -KILL "$(cat pid)" || : # it may have given up already
+	wait_until 60 test -s code
+	resume pg
+	wait_for pg
+	run_tool tpc-coord recover --log log
+	assert_status 123
+	assert_output_is $'move\tmixed\t-'
+	has 990 1000
 }
 
 # next_id BRANCH GID: print the name that this branch will have in the next run_frozen.
