@@ -122,6 +122,11 @@ struct txn_branch {
 	enum txn_branch_state state;
 	enum txn_answer answer; /* the latest answer */
 	bool joins_previous; /* see txn_join */
+	/*
+	 * The participant cannot lose a commit that it has confirmed, unlike a database server that
+	 * fails over. The caller sets this after txn_init; see txn_is_out.
+	 */
+	bool keeps_commits;
 	bool is_paused; /* answered TXN_UNKNOWN, and waits for txn_retry */
 	/* private */
 	bool has_work; /* has work that has not been sent yet */
@@ -192,6 +197,10 @@ void txn_join(struct txn *t, uint32_t branch, uint32_t jobs);
 /*
  * Return whether a branch needs no commit or rollback, for example because it was not used or has
  * voted read-only. The caller stores this in every record that follows the begin record.
+ *
+ * A branch with keeps_commits is also out once it has confirmed its commit. While other branches
+ * are pending, the caller should then repeat the commit record, so that recovery does not depend on
+ * a participant that may have been replaced since.
  */
 bool txn_is_out(const struct txn *t, uint32_t branch);
 

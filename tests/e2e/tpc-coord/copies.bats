@@ -19,6 +19,11 @@ setup()
 	esac
 }
 
+teardown()
+{
+	end_jobs
+}
+
 # Crash after the database has committed transaction x, and before the log has recorded that.
 # SQLite deletes its WAL when it closes the database.
 crash_after_sqlite()
@@ -225,4 +230,82 @@ survives_remount()
 @test "tpc-coord: an SQLite database on exFAT is recovered after a remount" {
 	type mkfs.exfat mount.exfat-fuse || skip 'exfatprogs or exfat-fuse is not installed'
 	survives_remount exfat-fuse
+}
+
+# use_late_hook ADDRESS: write a plan for this directory and two hooks. The hook "late" runs the
+# commands in the file on-commit before it commits, and "early" records its commits in a file.
+use_late_hook()
+{
+	cat >late <<-'END'
+		#!/bin/sh
+		[ "$1" != commit ] || . ./on-commit
+		exec ./hook "$@"
+	END
+	cat >early <<-'END'
+		#!/bin/sh
+		case $1 in
+		commit) echo commit >>commits ;;
+		list | status) echo 'tpc-answer: unsupported' ;;
+		esac
+	END
+	chmod +x late early
+	printf '%s\n' "files $1" ' put page source' 'early exec:./early' ' hello' \
+		'late exec:./late' ' hello' >plan
+}
+
+# A deployment switches the directory, and the late hook returns.
+deploy_and_recover()
+{
+	mkdir next
+	ln -sfn next current
+	: >on-commit
+	: >commits
+	run_tool tpc-coord recover --log log
+	assert_status 0
+	assert_output_is $'x\tcommitted\t-'
+	assert_file_is original/page old
+	assert_no_output cat commits
+}
+
+is_gone()
+{
+	[[ "$(ps -o stat= -p "$1")" != [!Z]* ]]
+}
+
+is_only_late_pending()
+{
+	[ "$(tpc-coord outcome --log log x)" = $'x\tcommitted\tpending:late' ]
+}
+
+# bats test_tags=slow,ci
+@test "tpc-coord: recovery leaves alone a directory and a hook that have confirmed the commit" {
+	use_late_hook 'remote-file:tpc-coord file-hook current'
+	echo 'exit 1' >on-commit
+	tpc-coord run --log log -t 10m --id x plan 3>&- &
+	wait_until 60 is_only_late_pending
+	kill -KILL "$!" || : # it may have given up already
+	wait "$!" || :
+	deploy_and_recover
+}
+
+@test "tpc-coord: a confirmed commit is recorded while another participant hangs" {
+	use_late_hook file:current
+	mkfifo wake
+	echo 'echo $$ >pid; read -r _ <wake; exit 1' >on-commit
+	tpc-coord run --log log -t 10m --id x plan 3>&- &
+	wait_until 60 is_only_late_pending
+	kill -KILL "$!"
+	wait "$!" || :
+	echo >wake
+	wait_until 60 is_gone "$(cat pid)"
+	deploy_and_recover
+}
+
+@test "tpc-coord: a recovery records the commits that it has confirmed" {
+	use_late_hook file:current
+	echo 'exit 1' >on-commit
+	run -137 strace -f -o /dev/null -P page -e inject=?renameat,renameat2:signal=KILL \
+		tpc-coord run --log log --id x plan
+	run -75 tpc-coord recover --log log
+	deploy_and_recover
 }

@@ -37,6 +37,12 @@ void recorder_release(struct recorder *r);
 /* Write the record of this effect. If it is forced, call txn_recorded when it is durable. */
 void recorder_write(struct recorder *r, const struct txn_effect *e);
 
+/* Return whether a commit is unfinished, and the log lacks a confirmation that recovery can use. */
+bool recorder_has_unlogged_progress(const struct recorder *r);
+
+/* If there is such progress, repeat the commit record with it. The record is not forced. */
+void recorder_write_progress(struct recorder *r);
+
 /* After a crash, adopt the decision in the store, or decide to abort if there is none. */
 void recorder_recover(struct recorder *r);
 

@@ -60,8 +60,8 @@ static enum transaction_outcome outcome_of(const struct txn_entry *t)
 }
 
 /*
- * The log does not record which branches have received the decision. Until the transaction ends,
- * any branch that has a second phase may be pending.
+ * Until the transaction ends, any branch that has a second phase may be pending, unless the log
+ * records that it has confirmed its commit (is_out).
  */
 static bool may_be_pending(const struct txn_entry *t, uint32_t branch)
 {

@@ -2,7 +2,8 @@
  * Model-checks the coordinator on small transactions. It explores every order of events: each
  * possible answer from each participant, each record reaching the disk or not, an abort by the
  * user, an operator who decides for a silent last agent, and a coordinator crash followed by
- * recovery from the log, with or without a compaction.
+ * recovery from the log, with or without a compaction. While a commit is unfinished, a deployment
+ * may replace a directory that has confirmed it, and a failover may undo a database's commit.
  *
  * The invariants are:
  *
@@ -11,6 +12,7 @@
  * - Groups work in order, and no group has more calls for work or votes than allowed.
  * - Every participant eventually carries out the decision.
  * - Only a branch that was prepared receives a commit.
+ * - A directory receives no call once its confirmation of the commit is in the log.
  * - A dry run commits nothing, even through recovery.
  * - An outcome that was reported to the user never changes.
  */
@@ -39,6 +41,7 @@ struct world {
 	struct txn t;
 	uint8_t count, truth[BRANCHES];
 	bool has_call[BRANCHES];
+	bool is_replaced[BRANCHES]; /* a directory that would refuse every call */
 	uint8_t verb[BRANCHES];
 	bool is_writing[TXN_RECORDS]; /* forced writes in progress */
 	/*
@@ -82,6 +85,12 @@ static void visit(const struct world *w)
 		next = *w;
 }
 
+/* A participant that is not a database server is a directory or a hook. */
+static bool is_server(const struct world *w, uint32_t i)
+{
+	return w->has_key || w->t.branches[i].capabilities == BOTH;
+}
+
 /* --- The coordinator's turn */
 
 static void check_parallel_calls(const struct world *w, const struct txn_effect *e)
@@ -104,6 +113,7 @@ static void begin_call(struct world *w, const struct txn_effect *e)
 {
 	uint32_t i = e->branch;
 
+	assert_false(w->is_replaced[i]);
 	if (e->verb <= TXN_PREPARE)
 		check_parallel_calls(w, e);
 	if (w->has_call[i]) { /* the superseded call's answer must be ignored */
@@ -156,6 +166,8 @@ static void turn(struct world *w)
 	struct txn_effect e;
 	uint8_t outcome;
 
+	for (uint32_t i = 0; i < w->count; i++)
+		w->t.branches[i].keeps_commits = !is_server(w, i);
 	while (txn_next(&w->t, &e)) {
 		if (e.is_record)
 			begin_record(w, &e);
@@ -409,6 +421,30 @@ static void resolve(const struct world *from)
 	visit(&w);
 }
 
+/* The commit record is repeated, and then the directories that have confirmed are replaced. */
+static void log_progress_and_deploy(const struct world *from)
+{
+	struct world w = *from;
+
+	begin_record(&w, &(struct txn_effect){ .is_record = true, .record = TXN_RECORD_COMMIT });
+	w.durable = w.written;
+	for (uint32_t i = 0; i < w.count; i++)
+		if (w.t.branches[i].state == TXN_COMMITTED && !is_server(&w, i))
+			w.is_replaced[i] = true;
+	visit(&w);
+}
+
+/* The coordinator crashes, and failovers leave the databases' committed branches prepared. */
+static void crash_and_fail_over(const struct world *from)
+{
+	struct world w = *from;
+
+	for (uint32_t i = 0; i < w.count; i++)
+		if (w.t.branches[i].state == TXN_COMMITTED && is_server(&w, i) && i != w.t.agent)
+			w.truth[i] = PREPARED;
+	crash(&w, true);
+}
+
 static void visit_all(const struct world *w)
 {
 	struct world other;
@@ -439,6 +475,10 @@ static void visit_all(const struct world *w)
 		crash(w, false);
 		crash(w, true);
 	}
+	if (w->t.state == TXN_COMMITTING)
+		log_progress_and_deploy(w);
+	if (w->t.state == TXN_COMMITTING && w->crashes < w->crashes_max)
+		crash_and_fail_over(w);
 	other = *w;
 	other.is_disturbed = true;
 	if (w->t.state < TXN_DECIDING && txn_abort(&other.t)) {
