@@ -55,7 +55,7 @@ pictures: all
 	@dev/deps/packages --install pictures
 	@$(WITH_PEERS) dev/docs/pictures
 
-# Measure the cost and failover time of each protocol, and write them to docs/PROTOCOLS.md.
+# Measure the cost and failover time of each protocol, and write them to docs/design/PROTOCOLS.md.
 .PHONY: protocols
 protocols: $(B)/tests/sim/figures/figures
 	@dev/docs/figures $(B) --write

@@ -3,7 +3,7 @@
  * Makefile reads it for `make dist`.
  *
  * Each protocol between holdfast processes has a separate version number, and this header also has
- * the function that checks a peer's number; see docs/PROTOCOL-VERSIONS.md.
+ * the function that checks a peer's number; see docs/design/PROTOCOL-VERSIONS.md.
  */
 #ifndef BASE_VERSION_H
 #define BASE_VERSION_H

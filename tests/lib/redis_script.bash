@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Sends requests of the protocol in docs/DATABASES.md straight to the script of Redis stores, on the
-# server "primary". Load it after common and redis: `load ../../lib/redis_script`.
+# Sends requests of the protocol in docs/design/DATABASES.md straight to the script of Redis stores,
+# on the server "primary". Load it after common and redis: `load ../../lib/redis_script`.
 
 # request VERB ARGUMENT...: print the reply on one line, without its revision. $SEEN, $ACCEPTS
 # and $APPENDFSYNC set the fields before the verb.

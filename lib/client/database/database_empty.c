@@ -1,7 +1,7 @@
 /*
  * Answers requests as an empty store would, while the store does not exist in its database yet.
  *
- * docs/DATABASES.md describes the fields of the requests and replies.
+ * docs/design/DATABASES.md describes the fields of the requests and replies.
  */
 #include "client/database/database_empty.h"
 

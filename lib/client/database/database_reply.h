@@ -1,5 +1,5 @@
 /*
- * Decodes the replies of database stores. docs/DATABASES.md describes their fields.
+ * Decodes the replies of database stores. docs/design/DATABASES.md describes their fields.
  *
  * The caller reads the fields of a reply in order. Errors are sticky: after a field that is missing
  * or malformed, all reads return zero or an empty span, so the caller checks only once, with

@@ -1,5 +1,5 @@
 /*
- * Builds the requests of database stores. docs/DATABASES.md describes their fields.
+ * Builds the requests of database stores. docs/design/DATABASES.md describes their fields.
  *
  *	database_request_begin(&request, seen, "renew");
  *	database_request_add_number(&request, lease);

@@ -1,7 +1,7 @@
 /*
  * Implements the store backend for PostgreSQL, Redis and Kubernetes on top of a driver.
  *
- * Each function of the store interface is one request of the protocol in docs/DATABASES.md.
+ * Each function of the store interface is one request of the protocol in docs/design/DATABASES.md.
  */
 #include "client/database/database_store.h"
 

@@ -3,8 +3,8 @@
  * client/redis and client/kubernetes. Private to lib/client.
  *
  * A driver carries one request to a server and brings back the reply. Both are arrays of byte
- * strings, which docs/DATABASES.md describes and which the driver need not understand. The backend
- * encodes and decodes them, decides what to retry, and polls for watches.
+ * strings, which docs/design/DATABASES.md describes and which the driver need not understand. The
+ * backend encodes and decodes them, decides what to retry, and polls for watches.
  *
  * A driver embeds struct database_driver as the first member of its own struct. Its open function
  * only checks the URL; the first call connects. No message of a driver may contain a password.

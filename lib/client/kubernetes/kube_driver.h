@@ -4,7 +4,7 @@
  *
  * The API server cannot run a request, so the client reads the whole store, runs the request on
  * core/kv, and writes the result back on the condition that no other client has changed the store.
- * docs/KUBERNETES.md describes the rules and their assumptions.
+ * docs/design/KUBERNETES.md describes the rules and their assumptions.
  */
 #ifndef CLIENT_KUBERNETES_KUBE_DRIVER_H
 #define CLIENT_KUBERNETES_KUBE_DRIVER_H

@@ -1,6 +1,6 @@
 /*
  * Holds the contents of a `kubernetes:` store in memory, and converts them to and from the fields
- * (annotations) of its Kubernetes Lease object. docs/KUBERNETES.md describes the format.
+ * (annotations) of its Kubernetes Lease object. docs/design/KUBERNETES.md describes the format.
  *
  * A client decodes the fields, changes the state in memory, and encodes the difference as a
  * conditional write. This module uses no clock and does no I/O.

@@ -1,6 +1,7 @@
 /*
  * Executes requests on the in-memory copy of a `kubernetes:` store. It translates each request of
- * the database protocol (docs/DATABASES.md) into calls of core/kv, and their results into a reply.
+ * the database protocol (docs/design/DATABASES.md) into calls of core/kv, and their results into a
+ * reply.
  */
 #include "client/kubernetes/kube_verbs.h"
 

@@ -1,7 +1,7 @@
 /*
  * Executes a request to a `kubernetes:` store on the client's in-memory copy of that store
- * (kube_state.h). The requests are those of database stores (docs/DATABASES.md), but only the ones
- * that locks need are supported. This module uses no clock and does no I/O.
+ * (kube_state.h). The requests are those of database stores (docs/design/DATABASES.md), but only
+ * the ones that locks need are supported. This module uses no clock and does no I/O.
  */
 #ifndef CLIENT_KUBERNETES_KUBE_VERBS_H
 #define CLIENT_KUBERNETES_KUBE_VERBS_H

@@ -15,8 +15,8 @@
 --     GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA holdfast TO app;
 --     GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA holdfast TO app;
 --
--- Clients call only holdfast.supersede and holdfast.request_v1. docs/DATABASES.md in the holdfast
--- source describes the requests and replies. Error numbers are those of enum kv_error.
+-- Clients call only holdfast.supersede and holdfast.request_v1. docs/design/DATABASES.md in the
+-- holdfast source describes the requests and replies. Error numbers are those of enum kv_error.
 --
 -- Writes are serialized by locking the single row of holdfast.head. Reads normally take no lock:
 -- they run in STABLE functions, whose queries all see the same snapshot. Most sessions make only a

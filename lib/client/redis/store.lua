@@ -1,5 +1,5 @@
 -- The holdfast store on Redis 7.0 or later and on Valkey. Each call executes one request of the
--- protocol in docs/DATABASES.md, and gives the answer that lib/core/kv would give.
+-- protocol in docs/design/DATABASES.md, and gives the answer that lib/core/kv would give.
 --
 --	KEYS[1]     {holdfast}:head
 --	ARGV[1]     the sum of 1 if the client accepts a server that may evict or forget keys,

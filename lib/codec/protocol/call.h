@@ -17,7 +17,8 @@
  *						<- END exit status: the last frame of the call
  *						<- or only REFUSED: the call was not started
  *
- * A job is a call that runs without a connected client. docs/RPC-JOBS.md describes these exchanges:
+ * A job is a call that runs without a connected client. docs/design/RPC-JOBS.md describes these
+ * exchanges:
  *
  *	SUBMIT, INPUT... INPUT_END ->		<- OUTPUT the job's ID, END
  *	JOB_REQUEST list or show ->		<- JOB..., END

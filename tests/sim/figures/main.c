@@ -1,7 +1,7 @@
 /*
- * figures: prints the cost of each protocol, as a table for docs/PROTOCOLS.md. All protocols get
- * the same load, seeds and faults. The arithmetic is integer-only, so every machine prints the same
- * table.
+ * figures: prints the cost of each protocol, as a table for docs/design/PROTOCOLS.md. All protocols
+ * get the same load, seeds and faults. The arithmetic is integer-only, so every machine prints the
+ * same table.
  */
 #include <inttypes.h>
 #include <stdio.h>

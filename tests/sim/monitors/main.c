@@ -213,7 +213,8 @@ static void restart(struct host *h)
 
 /*
  * An old journal restores the senders that have been forgotten since, unless it is that of an
- * absent monitor. docs/MONITORS.md states this limit, so remove a journal that would meet it.
+ * absent monitor. docs/design/MONITORS.md states this limit, so remove a journal that would meet
+ * it.
  */
 static void drop_outdated_journal(const struct host *h)
 {

@@ -3,8 +3,8 @@
  *
  * Monitors publish what they know about a sender as an entry in the shared state, called a note. If
  * a monitor's own state for a sender disagrees with the newest note, the more recent information
- * wins: the monitor either publishes a new note or adopts the state in the note. docs/MONITORS.md
- * has the design.
+ * wins: the monitor either publishes a new note or adopts the state in the note.
+ * docs/design/MONITORS.md has the design.
  */
 #ifndef ENGINE_HBMON_HEARTBEAT_SENDER_SYNC_H
 #define ENGINE_HBMON_HEARTBEAT_SENDER_SYNC_H
