@@ -260,6 +260,19 @@ rotate()
 	[[ $output != *waiting* ]]
 }
 
+@test "ckcheck update: a second FAILED file in a waiting chain keeps its checksum" {
+	touch p/1
+	update
+	tamper p/1
+	tamper p/7
+	run -1 update
+	rotate 1 7
+	run -1 update
+	run -1 --separate-stderr update --accept p/1 --accept p/7
+	assert_equal "$output" $'FAILED\tp/2'
+	assert_equal "$(grep ' p/2$' S)" "$(sha256sum <backup/1 | sed 's,-$,p/2,')"
+}
+
 @test "ckcheck update: one --accept records a rename over a FAILED file and its successor" {
 	tamper p/2
 	run -1 update
