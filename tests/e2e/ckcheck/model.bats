@@ -28,14 +28,33 @@ run_on_tmpfs()
 	echo "# ${lines[-1]}" >&3
 }
 
+# run_rename_model KIND SEEDS
+run_rename_model()
+{
+	run "$HOLDFAST_SOURCE/tests/lib/models/rename_model.py" "$1" "${SEED:-1}" \
+		"${MODEL_SEEDS:-$2}"
+	[ "$status" -ne 77 ] || skip "$output"
+	[ "$status" -eq 0 ] || fail "$output"
+}
+
 @test "ckcheck update: no random history gets a corrupt file recorded" {
 	run_model update 25
 }
 
 @test "ckcheck update: no renames and links around a FAILED file lose a checksum" {
-	run "$HOLDFAST_SOURCE/tests/lib/models/rename_model.py" "${SEED:-1}" "${MODEL_SEEDS:-20}"
-	[ "$status" -ne 77 ] || skip "$output"
-	[ "$status" -eq 0 ] || fail "$output"
+	run_rename_model moves 20
+}
+
+@test "ckcheck update: no history of hard-linked snapshots gets damage recorded" {
+	run_rename_model snapshots 6
+}
+
+@test "ckcheck update: no history of rotations spreads a failure along the chain" {
+	run_rename_model rotations 6
+}
+
+@test "ckcheck update: no history of renumbered photos raises a false alarm" {
+	run_rename_model photos 8
 }
 
 @test "ckcheck repair: no random history loses an edit or a repairable file (PAR2)" {

@@ -1,18 +1,17 @@
 #!/usr/bin/python3
-"""Renames, links, edits and damages four files at random, and checks which checksums ckcheck keeps.
+"""Renames, links, edits and damages files at random, and checks what ckcheck records and reports.
 
-    rename_model.py FIRST_SEED COUNT
+    rename_model.py KIND FIRST_SEED COUNT
 
-A checksum is "owed" from the moment at which ckcheck has reported its name as FAILED, has left its
-file unrecorded, or has overwritten that file in a restore. The debt ends when an intact file is
-listed with the checksum again. The model requires that:
+KIND selects the histories:
 
-- the manifest has every checksum that is owed, and that of every damaged file;
-- an update exits with status 0 if and only if the manifest describes the tree;
-- a file that has failed is not recorded after a mere rename;
-- restoring the failed names from the original contents ends all failures.
+- moves: single renames, links and edits of four files, around a damaged file;
+- snapshots: backups whose unchanged files are hard links to those of the previous backup;
+- rotations: numbered dumps and logs, of which the oldest is overwritten;
+- photos: an album that is renumbered, either directly or by a copy of a renumbered source.
 
-The exit status is 1 after a contradiction, whose history is printed, and 77 without birth times.
+The classes Moves and Routine state what is required. The exit status is 1 after a contradiction,
+whose history is printed, and 77 without birth times.
 """
 
 import hashlib
@@ -25,6 +24,8 @@ from pathlib import Path
 
 NAMES = [f"p/{number}" for number in range(1, 6)]
 STEPS = 12
+NIGHTS = 8
+ID_BYTES = 16
 SECOND_NS = 10**9
 
 
@@ -56,29 +57,57 @@ class File:
 
 
 class History:
+    """The random choices, the clock for mtimes, and the log of one history."""
+
     def __init__(self, seed):
         self.random = random.Random(seed)
         self.log = []
-        self.files = {}  # by name
         self.versions = {}  # all contents, by checksum
-        self.owed = set()
         self.now_ns = 1500000000 * SECOND_NS + 123456789
-        self.is_uniform = seed % 2 == 0  # the first files have the same size and mtime
 
-    def write(self, name, file, mtime_ns=None):
+    def write(self, name, data, mtime_ns=None):
+        """Write a file in place. By default, it gets a newer mtime than any other."""
         if mtime_ns is None:
             self.now_ns += 10 * SECOND_NS
             mtime_ns = self.now_ns
-        Path(name).write_bytes(file.data)
+        Path(name).write_bytes(data)
         os.utime(name, ns=(mtime_ns, mtime_ns))
-        self.versions[checksum(file.data)] = file.data
+        self.versions[checksum(data)] = data
 
     def ckcheck(self, *arguments):
         result = subprocess.run(["ckcheck", *arguments], capture_output=True, text=True)
         self.log.append(f"ckcheck {' '.join(arguments)}: status {result.returncode}")
-        self.log += ["    " + row for row in result.stdout.splitlines()]
+        self.log += ["    " + row for row in (result.stdout + result.stderr).splitlines()]
         require(result.returncode in (0, 1), result.stderr)
         return result
+
+    def restore_from_backup(self, name, data):
+        shutil.rmtree("backup", ignore_errors=True)
+        Path("backup", name).parent.mkdir(parents=True)
+        Path("backup", name).write_bytes(data)
+        result = self.ckcheck("scrub", "-q", "--restore", name, "--from", "backup", "S")
+        require(result.returncode == 0, result.stderr)
+        Path(name + ".damaged").unlink(missing_ok=True)
+
+
+class Moves(History):
+    """Arbitrary steps on four files, one of which has failed.
+
+    A checksum is "owed" from the moment at which ckcheck has reported its name as FAILED, has left
+    its file unrecorded, or has overwritten that file in a restore. The debt ends when an intact
+    file is listed with the checksum again. The model requires that:
+
+    - the manifest has every checksum that is owed, and that of every damaged file;
+    - an update exits with status 0 if and only if the manifest describes the tree;
+    - a file that has failed is not recorded after a mere rename;
+    - restoring the failed names from the original contents ends all failures.
+    """
+
+    def __init__(self, seed):
+        super().__init__(seed)
+        self.files = {}  # by name
+        self.owed = set()
+        self.is_uniform = seed % 2 == 0  # the first files have the same size and mtime
 
     # --- The steps. Each gets an existing name, and another name that may exist.
 
@@ -95,12 +124,12 @@ class History:
 
     def create(self, _, other, mtime_ns=None):
         self.files[other] = File(self.random.randbytes(100))
-        self.write("new", self.files[other], mtime_ns)
+        self.write("new", self.files[other].data, mtime_ns)
         os.rename("new", other)
 
     def touch(self, name, _):
         self.files[name].is_edited = True
-        self.write(name, self.files[name])
+        self.write(name, self.files[name].data)
 
     def append(self, name, _):
         self.files[name].data += self.random.randbytes(10)
@@ -109,7 +138,7 @@ class History:
     def tamper(self, name, _):
         file = self.files[name]
         file.data = self.random.randbytes(len(file.data))
-        self.write(name, file, os.stat(name).st_mtime_ns)
+        self.write(name, file.data, os.stat(name).st_mtime_ns)
 
     def scrub(self, *_):
         self.note_failures(self.ckcheck("scrub", "-q", "S"))
@@ -122,16 +151,11 @@ class History:
         old = self.files.get(name)
         if wanted is None or (old and checksum(old.data) == wanted):
             return
-        shutil.rmtree("backup", ignore_errors=True)
-        os.makedirs("backup/p")
-        Path("backup", name).write_bytes(self.versions[wanted])
-        result = self.ckcheck("scrub", "-q", "--restore", name, "--from", "backup", "S")
-        require(result.returncode == 0, result.stderr)
+        self.restore_from_backup(name, self.versions[wanted])
         for link in [n for n in NAMES if n == name or self.files.get(n) is old is not None]:
             if Path(link).read_bytes() == self.versions[wanted]:
                 self.files[link] = File(self.versions[wanted])
                 self.files[link].recorded = wanted
-        Path(name + ".damaged").unlink(missing_ok=True)
         if old and old not in self.files.values() and old.recorded in read_manifest().values():
             self.owed.add(old.recorded)
         self.owed.discard(wanted)
@@ -197,8 +221,321 @@ class History:
         require(self.update() == 0, "the restores have not ended the failures")
 
 
+def files_in(directory):
+    return sorted(str(path) for path in Path(directory).rglob("*") if path.is_file())
+
+
+def read_tree():
+    return {name: checksum(Path(name).read_bytes()) for name in files_in("p")}
+
+
+def names_with(result, *verdicts):
+    rows = [row.split("\t") for row in result.stdout.splitlines()]
+    return {row[1] for row in rows if row[0] in verdicts}
+
+
+class Routine(History):
+    """A tree that the same jobs change every day, with an update every night.
+
+    Files get damaged, and the owner answers the reports, sometimes days late, by restoring the
+    damaged files and accepting the other reported names. The model requires that:
+
+    - damage is never recorded, and the good checksum stays while a damaged file has any name;
+    - an update exits with status 0 if and only if the manifest describes the tree;
+    - no alarm is raised unless a file has been damaged or emptied since the last answer;
+    - a failure spreads only to the entry whose file now has the failed name;
+    - status lists each file that waits for such a failure to end;
+    - one answer ends all failures, unless it uncovers more damage.
+
+    The first ID_BYTES of the contents identify a file through its renames, copies and edits.
+    A subclass provides set_up and jobs, and makes the system calls of the programs that it names.
+    """
+
+    def __init__(self, seed):
+        super().__init__(seed)
+        self.originals = {}  # the good checksum for each damaged one
+        self.suspects = set()  # the IDs of the damaged, emptied or doubtful files, until an answer
+        self.failed = set()  # the names that were reported since the last answer
+        self.backdated = set()  # the checksums of the files that were added with an old mtime
+        self.has_damage = seed % 4 != 0
+        if seed % 2 == 1:  # a camera's mtimes are whole seconds
+            self.now_ns -= self.now_ns % SECOND_NS
+
+    def id_of(self, digest):
+        return self.versions[digest][:ID_BYTES]
+
+    def replace(self, name, data, mtime_ns=None):
+        Path(name).parent.mkdir(parents=True, exist_ok=True)
+        self.write("new", data, mtime_ns)
+        os.rename("new", name)
+
+    def create(self, name, mtime_ns=None):
+        data = self.random.randbytes(self.random.choice([100, 100, 120]))
+        self.replace(name, data, mtime_ns)
+        if mtime_ns is not None:
+            self.backdated.add(checksum(data))
+
+    def rsync(self, source, target, in_place=False):
+        """Act like `rsync -a --delete`, optionally with --inplace."""
+        for name in set(os.listdir(target)) - set(os.listdir(source)):
+            Path(target, name).unlink()
+        for name in sorted(os.listdir(source)):
+            original, copy = Path(source, name), Path(target, name)
+            mtime_ns = original.stat().st_mtime_ns
+            if not copy.exists() or copy.stat().st_mtime_ns != mtime_ns:
+                (self.write if in_place else self.replace)(copy, original.read_bytes(), mtime_ns)
+
+    def damage(self):
+        """Change a recorded file, but not its size or mtime."""
+        manifest, tree = read_manifest(), read_tree()
+        recorded = [name for name in tree if manifest.get(name) == tree[name]]
+        names = [name for name in recorded if name != "p/stays" and not name.startswith("p/log")]
+        if not names:
+            return
+        name = self.random.choice(names)
+        data = Path(name).read_bytes()[:-8] + self.random.randbytes(8)
+        self.log.append(f"damage {name}")
+        self.write(name, data, os.stat(name).st_mtime_ns)
+        self.originals[checksum(data)] = tree[name]
+        self.suspects.add(data[:ID_BYTES])
+
+    def check_spread(self, reported, before, after, tree):
+        """Check the reported names, given the manifests before and after the run."""
+        causes = set(self.failed)
+        for listing in before, after, tree:
+            causes |= {name for name in listing if self.id_of(listing[name]) in self.suspects}
+        # If a file is deleted and an older one takes its name, that is rightly doubtful.
+        present = {self.id_of(digest) for digest in tree.values()}
+        for name in before.keys() & tree.keys():
+            is_older = tree[name] in self.backdated and tree[name] not in before.values()
+            if is_older and self.id_of(before[name]) not in present:
+                causes.add(name)
+                self.suspects.add(self.id_of(tree[name]))
+        blocked = {self.id_of(tree[name]) for name in causes if name in tree}
+        for name in sorted(reported - causes):
+            require(causes, f"false alarm: {name}")
+            if name not in tree:
+                continue  # beside a failure, --delete may keep the entry of any missing file
+            is_blocked = name in before and self.id_of(before[name]) in blocked
+            require(is_blocked, f"a failure has spread to {name}")
+        self.failed |= reported
+
+    def update(self, *options):
+        """Run an update and check it. Return the names that it has reported."""
+        before, tree = read_manifest(), read_tree()
+        result = self.ckcheck("update", "--delete", "--max-changes=100%", *options, "S", "p")
+        manifest = read_manifest()
+        for name, digest in tree.items():
+            if digest in self.originals:
+                require(manifest.get(name) != digest, f"the damage of {name} was recorded")
+                is_kept = self.originals[digest] in manifest.values()
+                require(is_kept, f"the checksum of {name} was discarded")
+        require((result.returncode == 0) == (manifest == tree), "the exit status is wrong")
+        reported = names_with(result, "FAILED", "EMPTIED", "MISSING")
+        require(reported or result.returncode == 0, "the update has failed without a report")
+        self.check_spread(reported, before, manifest, tree)
+        waiting = {name for name in manifest if manifest[name] != tree.get(name)} - reported
+        if waiting:
+            hidden = waiting - set(self.ckcheck("status", "S").stdout.split())
+            require(not hidden, f"status does not show {sorted(hidden)}")
+        return reported
+
+    def scrub(self, has_seen_moves=True):
+        """Run a scrub. If no update has seen the last moves, any moved file may fail."""
+        manifest = read_manifest()
+        reported = names_with(self.ckcheck("scrub", "-q", "S"), "FAILED")
+        if has_seen_moves:
+            self.check_spread(reported, manifest, manifest, read_tree())
+        self.failed |= reported
+
+    def answer(self, reported):
+        while reported:
+            manifest, tree = read_manifest(), read_tree()
+            accepted = []
+            for name in sorted(reported):
+                good = self.originals.get(tree.get(name))
+                if good is None:
+                    accepted.append(name)
+                elif good == manifest.get(name):
+                    self.restore_from_backup(name, self.versions[good])
+                else:  # the file's entry is still under its old name
+                    self.log.append(f"copy the good version to {name}")
+                    self.replace(name, self.versions[good], os.stat(name).st_mtime_ns)
+                    accepted.append(name)
+            is_damage_left = self.originals.keys() & set(read_tree().values())
+            reported = self.update(*[f"--accept={name}" for name in accepted])
+            require(is_damage_left or not reported, "the answer has not ended the failures")
+            require(not reported or read_tree() != tree or read_manifest() != manifest, "stuck")
+        if not self.originals.keys() & set(read_tree().values()):
+            self.suspects.clear()
+        self.failed.clear()
+
+    def run(self):
+        self.create("p/stays")  # without it, the tree can look like an unmounted disk
+        self.set_up()
+        self.ckcheck("update", "-q", "-amd5", "S", "p")
+        for night in range(1, NIGHTS + 1):
+            self.log.append(f"--- day {night}")
+            if self.has_damage and self.random.random() < 0.4:
+                self.damage()
+                if self.random.random() < 0.5:
+                    self.scrub()
+            for job in self.jobs():
+                self.log.append(job.__name__)
+                job()
+            # A scrub cannot tell an unlisted older file from a bad restore of the listed one.
+            unlisted = set(read_tree().values()) - set(read_manifest().values())
+            if self.has_damage and not unlisted & self.backdated and self.random.random() < 0.2:
+                self.scrub(has_seen_moves=False)
+            reported = self.update()
+            if reported and self.random.random() < 0.5:
+                self.scrub()
+            if night == NIGHTS or self.random.random() < 0.5:
+                self.answer(reported)
+
+
+class Snapshots(Routine):
+    def set_up(self):
+        for name in "abc":
+            self.create(f"source/{name}")
+        self.days = 0
+        for directory in "p/day00", "p/daily.0":
+            os.mkdir(directory)
+            self.rsync("source", directory)
+
+    def jobs(self):
+        return self.random.sample([self.work, self.link_dest, self.rsnapshot], 2)
+
+    def work(self):
+        self.create(self.random.choice(files_in("source")))
+
+    def link_and_rsync(self, previous, target):
+        shutil.copytree(previous, target, copy_function=os.link)
+        self.rsync("source", target)
+
+    def link_dest(self):
+        """Add a dated snapshot like `rsync --link-dest`, and keep the last two."""
+        self.days += 1
+        self.link_and_rsync(f"p/day{self.days - 1:02}", f"p/day{self.days:02}")
+        if self.days >= 2:
+            shutil.rmtree(f"p/day{self.days - 2:02}")
+
+    def rsnapshot(self):
+        """Rotate the snapshots, link daily.0 to daily.1 like `cp -al`, and refresh daily.0."""
+        shutil.rmtree("p/daily.2", ignore_errors=True)
+        if os.path.exists("p/daily.1"):
+            os.rename("p/daily.1", "p/daily.2")
+        shutil.copytree("p/daily.0", "p/daily.1", copy_function=os.link)
+        self.rsync("source", "p/daily.0")
+
+
+class Rotations(Routine):
+    LENGTH = 5
+
+    def set_up(self):
+        for number in reversed(range(self.LENGTH)):
+            self.create(f"p/dump.{number}")
+            self.create(f"p/log.{number}")
+
+    def jobs(self):
+        jobs = [self.rotate_dumps, self.append_to_log, self.rotate_logs]
+        jobs = [job for job in jobs if self.random.random() < 0.7]
+        return [self.empty_log] + jobs if self.has_damage and self.random.random() < 0.1 else jobs
+
+    def rotate(self, prefix):
+        for number in reversed(range(self.LENGTH - 1)):
+            os.rename(f"{prefix}.{number}", f"{prefix}.{number + 1}")
+        self.create(f"{prefix}.0")
+
+    def rotate_dumps(self):
+        self.rotate("p/dump")
+
+    def rotate_logs(self):
+        self.rotate("p/log")
+
+    def append_to_log(self):
+        self.write("p/log.0", Path("p/log.0").read_bytes() + self.random.randbytes(10))
+
+    def empty_log(self):
+        """Truncate the log, and let an update see that before the next line is written."""
+        identity = Path("p/log.0").read_bytes()[:ID_BYTES]
+        self.suspects.add(identity)
+        self.failed.add("p/log.0")
+        self.write("p/log.0", b"")
+        self.update()
+        self.write("p/log.0", identity + self.random.randbytes(10))
+
+
+class Photos(Routine):
+    def set_up(self):
+        # The owner edits the album either in the tree, or in a source that is copied to the tree.
+        self.copy = self.random.choice([None, None, self.copy_in_place, self.copy_by_rename])
+        self.album = "source" if self.copy else "p/album"
+        os.mkdir("p/album")
+        for number in range(6):
+            self.create(f"{self.album}/{number:02}")
+        if self.copy:
+            self.copy()
+
+    def jobs(self):
+        edits = [self.swap, self.shuffle, self.cull, self.insert_new, self.insert_older]
+        jobs = self.random.choices(edits, k=self.random.randint(1, 2))
+        if self.copy:
+            return jobs + [self.copy]
+        # After a copy, only a matching checksum can identify a renumbered file.
+        is_intact = not self.suspects and not self.failed
+        return jobs + [self.change_inodes] if is_intact and len(jobs) == 1 else jobs
+
+    def renumber(self, names):
+        for number, name in enumerate(names):
+            os.rename(name, f"{self.album}/temporary{number}")
+        for number in range(len(names)):
+            os.rename(f"{self.album}/temporary{number}", f"{self.album}/{number:02}")
+        self.log.append("    the new order is " + " ".join(Path(name).name for name in names))
+
+    def swap(self):
+        names = files_in(self.album)
+        first, second = self.random.sample(range(len(names)), 2)
+        names[first], names[second] = names[second], names[first]
+        self.renumber(names)
+
+    def shuffle(self):
+        names = files_in(self.album)
+        self.random.shuffle(names)
+        self.renumber(names)
+
+    def cull(self):
+        names = files_in(self.album)
+        if len(names) > 3:
+            os.unlink(names.pop(self.random.randrange(len(names))))
+            self.renumber(names)
+
+    def insert_new(self, mtime_ns=None):
+        names = files_in(self.album)
+        self.create(f"{self.album}/new", mtime_ns)
+        names.insert(self.random.randrange(len(names)), f"{self.album}/new")
+        self.renumber(names)
+
+    def insert_older(self):
+        self.insert_new(self.now_ns - self.random.randrange(10**4, 10**8) * SECOND_NS)
+
+    def copy_in_place(self):
+        self.rsync("source", "p/album", in_place=True)
+
+    def copy_by_rename(self):
+        self.rsync("source", "p/album")
+
+    def change_inodes(self):
+        """Give each photo a new inode, as a remount of exFAT or the unpacking of a tarball does."""
+        for name in files_in("p/album"):
+            self.replace(name, Path(name).read_bytes(), os.stat(name).st_mtime_ns)
+
+
+KINDS = {"moves": Moves, "snapshots": Snapshots, "rotations": Rotations, "photos": Photos}
+
+
 def main():
-    first, count = int(sys.argv[1]), int(sys.argv[2])
+    kind, first, count = KINDS[sys.argv[1]], int(sys.argv[2]), int(sys.argv[3])
     if subprocess.check_output(["stat", "-c", "%W", "."]).strip() == b"0":
         print("the file system has no birth times")
         return 77
@@ -206,7 +543,7 @@ def main():
     for seed in range(first, first + count):
         os.mkdir(f"seed{seed}")
         os.chdir(f"seed{seed}")
-        history = History(seed)
+        history = kind(seed)
         try:
             history.run()
         except Contradiction as contradiction:
