@@ -98,6 +98,7 @@ start_behind_haproxy()
 	wait_until 120 bash -c ": </dev/tcp/127.0.0.1/$port"
 }
 
+# bats test_tags=slow,ci
 @test "paxosd: behind HAProxy, many large puts on one connection succeed" {
 	start_behind_haproxy
 	run_python put_burst.py "$proxy" 40
