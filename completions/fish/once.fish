@@ -92,6 +92,7 @@ complete -c once -n '__once_types step -ge 0' -l max-out -x -d 'maximum size of 
 complete -c once -n '__once_types step -ge 0' -l help -d 'show this help'
 complete -c once -n '__once_types step -ge 0' -l version -d 'show the version'
 complete -c once -n '__once_types status -eq 0 "*" --store -s --store-timeout --tls-ca --tls-cert --tls-key --tls-crl' -a '(once list -t 1 2>/dev/null | cut -f 1)'
+complete -c once -n '__once_types status -ge 0' -l exit-code -d 'exit like a Nagios plugin: 0 only if the command has succeeded'
 complete -c once -n '__once_types status -ge 0' -s j -l json -d 'print one JSON object per line'
 complete -c once -n '__once_types status -ge 0' -s s -l store -x -d 'postgres://..., redis://..., http[s]://HOST:2379,... or local:PATH (default: HOLDFAST_STORE, or this host)'
 complete -c once -n '__once_types status -ge 0' -l store-timeout -x -d 'timeout for each store request (default: 5s)'
