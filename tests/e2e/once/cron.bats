@@ -94,6 +94,77 @@ console_command()
 	assert_output_has /srv/store.db
 }
 
+# Install the lines of watch-cron-job that need no daemon.
+install_daily_check()
+{
+	make_host
+	doc_block watch-cron-job '--exit-code' | install_crontab
+}
+
+# check_mails TEXT
+check_mails()
+{
+	run -0 run_cron 06:00
+	assert_output_has "$1"
+}
+
+check_is_silent()
+{
+	run -0 run_cron 06:00
+	assert_output_is ''
+}
+
+@test "cron: the daily check of watch-cron-job is silent only after today's success" {
+	install_daily_check
+	check_mails 'no run is recorded'
+	in_cron_host once -s local: "backup.$(in_cron_host date -I -d yesterday)" -- true
+	in_cron_host once --slot day backup -- true # another host, in the configured store
+	check_mails 'no run is recorded'
+	run_cron 01:30
+	check_mails 'failed with status 3'
+	run -0 run_cron 01:30
+	assert_output_is ''
+	check_is_silent
+}
+
+@test "cron: the daily check of watch-cron-job reports a hang and a crash" {
+	install_daily_check
+	install_job backup <<<'touch started; exec sleep 600'
+	run_cron 01:30 >/dev/null 3>&- 4>&- &
+	night=$!
+	wait_until 60 test -e host/root/started
+	check_mails 'ONCE WARNING'
+	wait_until 60 cron_host_pids sleep
+	kill -KILL "$(cron_host_pids sleep)"
+	wait "$night"
+	check_mails ': crashed'
+}
+
+@test "cron: the daily check of watch-cron-job reports a corrupt or lost store, and a lost tool" {
+	install_daily_check
+	touch host/root/failed
+	run_cron 01:30
+	check_is_silent
+	find host/var/lib/holdfast -type f -exec shred -x -n 1 {} +
+	check_mails 'ONCE UNKNOWN'
+	rm -r host/var/lib/holdfast
+	check_mails 'backup check failed'
+	rm host/local/bin/once
+	check_mails 'backup check failed'
+}
+
+@test "cron: both daily lines of watch-cron-job use the local date, whatever the date in UTC" {
+	install_daily_check
+	touch host/root/failed
+	# In this zone, the date differs from that in UTC, and it is about noon.
+	hour=$((10#$(date -u +%H)))
+	offset=$((hour < 12 ? hour + 12 : hour - 36))
+	offset=$((offset < -23 ? -23 : offset))
+	{ echo "TZ=FAR$offset" && doc_block watch-cron-job '--exit-code'; } | install_crontab
+	run_cron 01:30
+	check_is_silent
+}
+
 @test "cron: the line of watch-cron-job reports a failed backup, and rests on Sunday" {
 	make_host
 	start_monitor
