@@ -121,6 +121,36 @@ has_exited()
 	assert_runs 'a b b'
 }
 
+@test "jobs: an idempotent call runs again while the loss of its first run is being stored" {
+	compile_preload bad_disk
+	configure 'idempotent = yes' 'allow = any'
+	start_hooks
+	mkfifo a.hold bad
+	rpc call -r 0 -i a --no-input "$server" deploy >out 2>err 3>&- &
+	client=$!
+	wait_until 30 test -s a.runner
+	crash
+	wait "$client" || :
+	children=$(pgrep -P "$(cat a.runner)") # the command and its watchdog
+	kill -9 "$(cat a.runner)"
+	for pid in "$(cat a.runner)" $children; do
+		wait_until 30 has_exited "$pid"
+	done
+	rm a.hold
+
+	# The main thread syncs before the server is ready, so block only the background sync.
+	BAD_DISK=$PWD/bad BAD_DISK_SPARES_MAIN=1 LD_PRELOAD=$PWD/bad_disk.so start_hooks
+	exec 7>bad # returns once the sync has begun
+	rpc call -r 0 -i a --no-input "$server" deploy >out 2>err 3>&- 7>&- &
+	client=$!
+	wait_until 30 has_metric 'rpc_queued_calls 1'
+	rm bad
+	echo >&7 # the sync succeeds
+	exec 7>&-
+	wait "$client" || fail "status $?: $(cat err)"
+	assert_runs 'a a'
+}
+
 # interrupt_dump FIRST_LINE COMMAND...: run a client of the idempotent method `dump`, and kill the
 # runner once the client has printed FIRST_LINE, in which $n is the number of the run. If $reboots
 # is yes, also kill and restart the server. Set $status.
@@ -137,7 +167,7 @@ interrupt_dump()
 	[ "$reboots" != yes ] || crash
 	children=$(pgrep -P "$(cat runner)") # the command and its watchdog
 	kill -9 "$(cat runner)"
-	for pid in $children; do
+	for pid in "$(cat runner)" $children; do
 		wait_until 60 has_exited "$pid"
 	done
 	[ "$reboots" != yes ] || serve_from_file

@@ -1,10 +1,12 @@
 /*
  * LD_PRELOAD library that simulates a failing disk. While an empty file $BAD_DISK exists,
  * fdatasync() fails with EIO, so written data may or may not be durable. If $BAD_DISK is a FIFO,
- * each sync blocks until it can read one byte from it.
+ * each sync blocks until it can read one byte from it. If $BAD_DISK_SPARES_MAIN is set, the main
+ * thread of a process is not affected.
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -12,7 +14,8 @@
 int fdatasync(int fd)
 {
 	const char *path = getenv("BAD_DISK");
-	int bad = path == NULL ? -1 : open(path, O_RDONLY | O_CLOEXEC);
+	bool is_spared = getenv("BAD_DISK_SPARES_MAIN") != NULL && syscall(SYS_gettid) == getpid();
+	int bad = path == NULL || is_spared ? -1 : open(path, O_RDONLY | O_CLOEXEC);
 	char byte;
 
 	if (bad >= 0) {

@@ -845,6 +845,7 @@ static bool check_key(struct job_table *t, const struct job_request *request,
 		      bool *is_duplicate, struct call_refused *why)
 {
 	const struct call_start *start = request->start;
+	const struct live_job *live = job_find_live(t, earlier->info.id);
 	enum job_key_state state = job_key_state_of(&earlier->info);
 
 	/*
@@ -852,6 +853,13 @@ static bool check_key(struct job_table *t, const struct job_request *request,
 	 * doubt.
 	 */
 	if (state == JOB_KEY_UNUSED && job_is_in_doubt(earlier))
+		state = JOB_KEY_IN_DOUBT;
+	/*
+	 * A job that has lost its runner appears to be running until that loss is durable. A
+	 * request that may repeat it must not wait for it, because it will never have a result.
+	 */
+	if (live != NULL && live->record.info.state == CALL_JOB_UNKNOWN &&
+	    is_key_free(JOB_KEY_IN_DOUBT, request))
 		state = JOB_KEY_IN_DOUBT;
 	*is_duplicate = !is_key_free(state, request);
 	if (state == JOB_KEY_UNUSED)
