@@ -320,7 +320,7 @@ make_equal_files()
 	head -c $((3000 * 4096)) /dev/urandom | split -d -a 4 -b 4096 - "$1/f"
 	touch -d '2020-01-01 00:00:00.5' "$1"/f*
 	ckcheck update -q --protect 5% S "$1"
-	[ "$(grep -c '\.par2' S.recovery/index.tsv)" -ge 3 ]
+	assert_compare "$(grep -c '\.par2' S.recovery/index.tsv)" -ge 3
 }
 
 # bats test_tags=slow,ci

@@ -274,7 +274,7 @@ is_gone()
 
 is_only_late_pending()
 {
-	[ "$(tpc-coord outcome --log log x)" = $'x\tcommitted\tpending:late' ]
+	assert_equal "$(tpc-coord outcome --log log x)" $'x\tcommitted\tpending:late'
 }
 
 # bats test_tags=slow,ci
