@@ -28,7 +28,7 @@ struct recovery_block {
 
 /* Identifies files outside a set that are unlikely to be one of its files under a new name. */
 struct known_files {
-	/* Return whether the file, with lstat(2) result `st`, is as it was recorded. May be NULL. */
+	/* Return whether the file is as it was recorded. `st` is from lstat(2). May be NULL. */
 	bool (*is_unchanged)(const void *context, const char *path, const struct stat *st);
 	const void *context;
 };

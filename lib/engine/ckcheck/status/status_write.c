@@ -124,7 +124,7 @@ static bool is_waiting(const struct manifest_edit *edit, size_t index)
 }
 
 /* Return the condition with which status lists this line's file, or NULL if it is not listed. */
-static const char *failure_of(const struct manifest_edit *edit, size_t index)
+static const char *listed_condition(const struct manifest_edit *edit, size_t index)
 {
 	if (archive_status_is_removed(edit, index))
 		return "missing";
@@ -135,7 +135,7 @@ static const char *failure_of(const struct manifest_edit *edit, size_t index)
 
 static void add_failure(struct row *row, const struct manifest_edit *edit, size_t index)
 {
-	row_text(row, "condition", span_str(failure_of(edit, index)));
+	row_text(row, "condition", span_str(listed_condition(edit, index)));
 	row_text(row, "path", span_str(edit->items[index].name));
 	row_time(row, "last_verified", line_verdict_worst(edit, &edit->items[index])->verified_s);
 }
@@ -156,7 +156,7 @@ void status_write_text(const struct archive_status *s, struct out *out)
 		row_close(&row);
 	}
 	for (size_t i = 0; i < s->lines->count; i++) {
-		if (failure_of(s->lines, i) == NULL)
+		if (listed_condition(s->lines, i) == NULL)
 			continue;
 		row_open(&row, out, ROW_TABLE);
 		add_failure(&row, s->lines, i);
@@ -185,7 +185,7 @@ void status_write_json(const struct archive_status *s, struct out *out)
 	json_end_array(j);
 	json_begin_array(j, "failures");
 	for (size_t i = 0; i < s->lines->count; i++) {
-		if (failure_of(s->lines, i) == NULL)
+		if (listed_condition(s->lines, i) == NULL)
 			continue;
 		json_begin_object(j, NULL);
 		add_failure(&row, s->lines, i);

@@ -47,8 +47,8 @@ struct key_keeper {
 	/* Learn whether the process has started. This directly follows every call of prepare. */
 	void (*on_spawn)(struct keyed_call *k, int error);
 	/*
-	 * Learn that the process has been given all of its input, just before the pipe is closed. It
-	 * must record no result if the pipe was closed without this call.
+	 * Learn that the process has been given all of its input, just before the pipe is closed.
+	 * The process must record no result if the pipe was closed without this call.
 	 */
 	void (*on_input_complete)(struct keyed_call *k);
 	/* Resume a replay that command_replay has paused. */

@@ -75,8 +75,7 @@ bool job_runner_has_exited(int events_fd);
 
 enum job_runner_request {
 	JOB_RUNNER_CANCEL = 'c', /* terminate the command */
-	JOB_RUNNER_INPUT_COMPLETE =
-		'i', /* the end of the input pipe is the real end of the input */
+	JOB_RUNNER_INPUT_COMPLETE = 'i', /* all input has been written to the pipe */
 	JOB_RUNNER_WITHDRAW = 'w' /* refuse the job, unless its command has started */
 };
 
