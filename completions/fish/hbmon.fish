@@ -20,7 +20,7 @@ function __hbmon_types
 	test $verb = $argv[1] -a (count $operands) $argv[2] $argv[3]; or return
 	not set -q argv[4]; or string match -q -- $argv[4] "$operands[1]"
 end
-complete -c hbmon -n __fish_use_subcommand -a wait -d 'Wait until all URLs or names are live; then run any command.'
+complete -c hbmon -n __fish_use_subcommand -a wait -d 'Wait until URLs, ports or names are live; then run any command.'
 complete -c hbmon -n __fish_use_subcommand -a until -d 'Wait until a command succeeds, and print its output.'
 complete -c hbmon -n __fish_use_subcommand -a live -d 'Print the live names, or keep running a command with them.'
 complete -c hbmon -n __fish_use_subcommand -a probe -d 'Run health checks against a service that sends no heartbeats.'
@@ -37,11 +37,12 @@ complete -c hbmon -n __fish_use_subcommand -a key -d 'Derive a sender\'s key fro
 complete -c hbmon -n __fish_use_subcommand -a test-alert -d 'Send a test alert and its recovery to receivers, and print the results.'
 complete -c hbmon -n __fish_use_subcommand -l help -d 'show the verbs'
 complete -c hbmon -n __fish_use_subcommand -l version -d 'show the version'
-complete -c hbmon -n '__hbmon_types wait -ge 0 "*" --probe --listen -l --control --wait -w --interval --check-timeout --rise --max-latency --http-method --header --header-file --body --body-file --http-status --body-match --redirects --proxy --certificate-warning --tls-name --tls-pin --tls-ca --tls-cert --tls-key --tls-crl' -F
+complete -c hbmon -n '__hbmon_types wait -ge 0 "*" --probe --listen -l --control --wait -w --timeout -t --interval --check-timeout --rise --max-latency --http-method --header --header-file --body --body-file --http-status --body-match --redirects --proxy --certificate-warning --tls-name --tls-pin --tls-ca --tls-cert --tls-key --tls-crl' -F
 complete -c hbmon -n '__hbmon_types wait -ge 0' -l probe -x -d 'check this URL or exec:COMMAND, with the name in place of {}'
 complete -c hbmon -n '__hbmon_types wait -ge 0' -s l -l listen -x -d 'the address of a monitor on this host (default: 127.0.0.1:7788)'
 complete -c hbmon -n '__hbmon_types wait -ge 0' -l control -r -F -d 'the monitor\'s control socket (default: named after the port)'
 complete -c hbmon -n '__hbmon_types wait -ge 0' -s w -l wait -x -d 'give up after this time, with status 124 (default: 1m)'
+complete -c hbmon -n '__hbmon_types wait -ge 0' -s t -l timeout -x -d 'same as --wait, but a number above 3600 needs a unit'
 complete -c hbmon -n '__hbmon_types wait -ge 0' -l interval -x -d 'time between checks (default: 1s)'
 complete -c hbmon -n '__hbmon_types wait -ge 0' -l check-timeout -x -d 'time limit for each check (default: 3s)'
 complete -c hbmon -n '__hbmon_types wait -ge 0' -l rise -x -d 'require N consecutive successes (default: 1)'

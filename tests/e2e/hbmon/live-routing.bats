@@ -112,7 +112,7 @@ assert_no_verdict()
 	run_tool on lb hbmon live --timeout 500ms "$WEB1" "$WEB3"
 	assert_status 69
 	assert_output_is ''
-	run_tool on lb hbmon wait --wait 500ms "$WEB3"
+	run_tool on lb hbmon wait --listen 127.0.0.1:7788 --wait 500ms "$WEB3"
 	assert_status 124
 	: >lb/runs
 	start_controller --timeout 500ms

@@ -87,8 +87,50 @@ has_exited()
 	done
 }
 
-@test "hbmon wait: -t is refused, and exec: is offered only where it is accepted" {
-	run -64 hbmon wait -t 120 --probe exec:true a
+@test "hbmon wait: -t and --timeout limit the whole wait, and refuse likely milliseconds" {
+	for option in -t --timeout; do
+		run -124 hbmon wait "$option" 0.05 --check-timeout 1h --probe exec:false a
+		assert_output_has 'after 50ms'
+		for time in 3600 2h 30000ms; do
+			hbmon wait "${WAIT[@]}" "$option" "$time" --probe exec:true a
+		done
+		for time in 3601 3600.5 30000; do
+			run -64 hbmon wait "$option" "$time" --probe exec:true a
+			assert_output_has 'needs a unit'
+		done
+		run -64 hbmon wait "$option" 5 --wait 6 --probe exec:true a
+	done
+	hbmon wait "${WAIT[@]}" --wait 30000 --probe exec:true a
+}
+
+@test "hbmon wait: HOST:PORT is a TCP port, unless an option selects a monitor" {
+	run -124 hbmon wait -w 50ms "$monitor" -- touch ran
+	assert_output_has "tcp://$monitor is not live"
+	watch --detect 5m
+	hbmon wait "${WAIT[@]}" "$monitor" "tcp://$monitor"
+	hbmon wait "${WAIT[@]}" - <<<"$monitor"
+	run -124 hbmon wait -w 50ms -l "$monitor" "$monitor"
+	run -64 hbmon wait "$monitor" touch ran
+	assert_output_has 'put -- before a command'
+	run -64 hbmon wait web "$monitor"
+	run -64 hbmon live "tcp://$monitor" "$monitor"
+	[ ! -e ran ]
+}
+
+@test "hbmon wait: refuses a HOST:PORT that the default monitor knows as a name" {
+	unshare -n ip link set lo up || skip_denied 'network namespaces'
+	printf '%s\n' '[sender 127.0.0.1:7788]' >hbmon.conf
+	mkfifo ready
+	start unshare -n sh -c 'ip link set lo up &&
+		exec hbmon watch --config hbmon.conf --ready-fd 9 9>ready'
+	read -r _ <ready
+	inside=(nsenter -n -t "$job")
+	run -64 "${inside[@]}" hbmon wait -w 50ms 127.0.0.1:7788
+	assert_output_has 'write tcp://127.0.0.1:7788'
+	"${inside[@]}" hbmon wait "${WAIT[@]}" tcp://127.0.0.1:7788 localhost:7788
+}
+
+@test "hbmon wait: exec: is offered only where it is accepted" {
 	run -64 hbmon wait postgres://db/app
 	[[ $output != *' exec:'* ]]
 	assert_output_has "--probe 'exec:COMMAND'"

@@ -6,9 +6,9 @@
 #include "fuzz/fuzz.h"
 #include "engine/hbmon/live/name_list.h"
 
-static void check(struct span text, enum live_source source)
+static void check(struct span text, enum live_source source, bool expands_addresses)
 {
-	struct live_names names = { .source = source };
+	struct live_names names = { .source = source, .expands_addresses = expands_addresses };
 	struct err err;
 
 	fuzz_require(live_names_parse(&names, text, &err) < 0 || names.count > 0);
@@ -26,7 +26,8 @@ static void check(struct span text, enum live_source source)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	check(span_of(data, size), LIVE_BY_FIRST_NAME);
-	check(span_of(data, size), LIVE_BY_TEMPLATE);
+	check(span_of(data, size), LIVE_BY_FIRST_NAME, false);
+	check(span_of(data, size), LIVE_BY_FIRST_NAME, true);
+	check(span_of(data, size), LIVE_BY_TEMPLATE, false);
 	return 0;
 }
