@@ -43,6 +43,20 @@ refused()
 	done
 }
 
+@test "guesses: a name and a command without -- are not called an unknown verb" {
+	for tool in dlock once; do
+		for words in '-w 5 /run/job.lock' /run/job.lock job.1 '-w 5 job'; do
+			# shellcheck disable=SC2086 # split into words
+			run -64 $tool $words touch ran
+			assert_output_has 'missing -- before the command'
+		done
+		run -64 $tool job.1
+		[[ $output != *'unknown verb'* ]]
+	done
+	refused 'dlock who' dlock -n status job
+	[ ! -e ran ]
+}
+
 @test "guesses: an unknown option gets the whole list" {
 	refused --tls-ca paxosctl get --cacert ca.pem key
 	refused 'has no options' dlock guard --force file 1 -- touch ran
