@@ -52,6 +52,19 @@ replace_with()
 	[ ! -e ran ]
 }
 
+@test "groups: only the file's owner is advised to use chgrp, and that advice works" {
+	for tool in once tpc-coord; do
+		old_page 664 0:65500
+		run ! replace_with "$tool"
+		[[ $output != *chgrp* ]]
+		old_page 640 65534:0
+		run ! replace_with "$tool"
+		assert_output_has 'chgrp 65534 FILE'
+		as_user chgrp 65534 site/page
+		replace_with "$tool"
+	done
+}
+
 @test "groups: a file is replaced if its group has no special rights, or can be kept" {
 	for tool in once tpc-coord; do
 		for mode in 600 644; do
