@@ -20,6 +20,7 @@
 #include "engine/hashring/input.h"
 #include "engine/hashring/keys.h"
 #include "engine/hashring/modulo.h"
+#include "engine/hashring/pairs.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -243,6 +244,36 @@ static bool is_allowed(const struct comparison *config, double moved)
 }
 
 /*
+ * Warn if a node is active only on this side of the comparison, but has none of the given keys.
+ * The change then passes --max-move, however much data that node really loses or gains.
+ */
+static void warn_of_unsampled_node(const struct ring_diff *d, const struct diff_side *side)
+{
+	const bool is_old = side == &d->old;
+	const struct loaded_ring *other = is_old ? d->new.loaded : d->old.loaded;
+	bool *has_moves = mem_zalloc(side->loaded->spec.node_count, sizeof(has_moves[0]));
+
+	for (size_t i = 0; i < d->moves.count; i++)
+		has_moves[is_old ? d->moves.items[i].route.drop : d->moves.items[i].route.to] =
+			true;
+	for (uint32_t i = 0; i < side->loaded->spec.node_count; i++) {
+		uint32_t match = side->index_in_other[i];
+
+		if (has_moves[i] || !loaded_ring_is_active(side->loaded, i))
+			continue;
+		if (match != PAIRS_NONE && loaded_ring_is_active(other, match))
+			continue; /* the node is active in both rings */
+		log_warning_hint(LOG_TEXT("--max-move: the keys may not be representative: %s node "
+					  "%s holds none of the keys",
+					  is_old ? "old" : "new",
+					  side->loaded->spec.nodes[i].address),
+				 "pass all your keys, or a random sample from all nodes");
+		break;
+	}
+	mem_free(has_moves);
+}
+
+/*
  * Measure the moves, for the keys on standard input or for all possible keys. Then print them with
  * a summary, and check the result against --max-move and for data that cannot be copied.
  */
@@ -273,6 +304,10 @@ static enum exit_code compare(struct comparison_context *comparison)
 	/* The rows must precede the summary. Write errors are reported at exit. */
 	(void)row_flush(comparison->out);
 	print_sums(comparison);
+	if (c->reads_keys && c->max_move != COMPARISON_ALL) {
+		warn_of_unsampled_node(&comparison->diff, &comparison->diff.old);
+		warn_of_unsampled_node(&comparison->diff, &comparison->diff.new);
+	}
 	code = comparison_check_loss(&comparison->diff.totals, comparison->diff.replicas);
 	return exit_worse(code, comparison_check_limit(c, comparison->diff.totals.moved));
 }

@@ -57,6 +57,11 @@ refused()
 	[ ! -e ran ]
 }
 
+@test "guesses: hashring node and tune name the verbs that read keys" {
+	refused 'hashring plan --keys' hashring node --keys rm a
+	refused 'hashring stats --keys' hashring tune --keys
+}
+
 @test "guesses: an unknown option gets the whole list" {
 	refused --tls-ca paxosctl get --cacert ca.pem key
 	refused 'has no options' dlock guard --force file 1 -- touch ran
