@@ -18,6 +18,7 @@
 #include "os/fd.h"
 #include "os/file_lock.h"
 #include "os/log.h"
+#include "os/thread.h"
 
 #include "base/banned.h"
 
@@ -55,7 +56,7 @@ int announced_lock_path(const char *path, int flags, unsigned mode)
 		return fd; /* the caller does not want to wait */
 	/* Try again and block. The thread prints the message, unless end_fd stops it first. */
 	a.end_fd = eventfd(0, EFD_CLOEXEC);
-	has_thread = a.end_fd >= 0 && pthread_create(&thread, NULL, announce, &a) == 0;
+	has_thread = a.end_fd >= 0 && thread_start(&thread, NULL, announce, &a) == 0;
 	fd = file_lock_path(path, flags, mode);
 	if (has_thread) {
 		(void)eventfd_write(a.end_fd, 1); /* the counter cannot overflow */

@@ -24,6 +24,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "os/thread.h"
 
 #include "base/banned.h"
 
@@ -132,7 +133,7 @@ static void *run_drawer(void *arg)
 	if (poll(&ending, 1, d->pause_ms) > 0)
 		return NULL;
 	if (p->count != NULL)
-		d->has_counter = pthread_create(&d->counter, NULL, run_counter, p) == 0;
+		d->has_counter = thread_start(&d->counter, NULL, run_counter, p) == 0;
 	while (poll(&ending, 1, DRAW_EVERY_MS) <= 0) /* a signal only causes an early redraw */
 		draw(p, clock_now_ms());
 	return NULL;
@@ -162,7 +163,7 @@ void progress_start(struct progress *p, enum progress_mode mode)
 	d->pause_ms = mode == PROGRESS_AUTO ? DRAW_AFTER_MS - DRAW_EVERY_MS : 0;
 	atomic_store(&p->name_state, NAME_WANTED);
 	/* Without a descriptor or a thread, the work continues without a display. */
-	if (d->end_fd < 0 || pthread_create(&d->thread, NULL, run_drawer, p) != 0)
+	if (d->end_fd < 0 || thread_start(&d->thread, NULL, run_drawer, p) != 0)
 		free_drawer(p);
 }
 

@@ -4,6 +4,7 @@
 #include "cli/progress.h"
 
 #include <fcntl.h>
+#include <signal.h>
 
 #include "os/log.h"
 #include "unit/unit.h"
@@ -14,8 +15,13 @@ enum {
 
 static uint64_t count(const void *context, int dir, const atomic_bool *is_ending)
 {
+	sigset_t blocked;
+
 	(void)dir;
 	(void)is_ending;
+	/* Only the main thread may receive a signal, because it defers signals during a rename. */
+	assert_int_equal(pthread_sigmask(SIG_BLOCK, NULL, &blocked), 0);
+	assert_true(sigismember(&blocked, SIGINT));
 	return *(const uint64_t *)context;
 }
 

@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "codec/digest/digest.h"
 #include "engine/ckcheck/repair/slices.h"
+#include "os/thread.h"
 #include "os/thread_pool.h"
 
 #include "base/banned.h"
@@ -146,8 +147,8 @@ struct protect_hash *protect_hash_begin(struct par2_set *set, const struct subtr
 {
 	struct protect_hash *h = open_hash(set, tree, paths, jobs, progress);
 
-	h->has_thread = thread_pool_threads(jobs) > 1 &&
-			pthread_create(&h->thread, NULL, hash_files, h) == 0;
+	h->has_thread =
+		thread_pool_threads(jobs) > 1 && thread_start(&h->thread, NULL, hash_files, h) == 0;
 	if (!h->has_thread)
 		(void)hash_files(h);
 	return h;

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "os/thread.h"
 
 #include "base/banned.h"
 
@@ -153,7 +154,7 @@ static void start_helper(struct parallel_read *r)
 	if (r->helper_count == r->helpers_max)
 		return;
 	if (atomic_fetch_sub(idle, 1) > 0 &&
-	    pthread_create(&r->helpers[r->helper_count], NULL, helper_main, r) == 0)
+	    thread_start(&r->helpers[r->helper_count], NULL, helper_main, r) == 0)
 		r->helper_count++;
 	else
 		atomic_fetch_add(idle, 1);

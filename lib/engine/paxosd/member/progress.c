@@ -15,6 +15,7 @@
 #include "base/num.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "os/thread.h"
 
 #include "base/banned.h"
 
@@ -53,8 +54,8 @@ int progress_open_replica(struct replica **out, const struct replica_config *con
 {
 	struct loading loading = { .log = log, .done_fd = eventfd(0, EFD_CLOEXEC) };
 	pthread_t thread;
-	bool is_reporting = loading.done_fd >= 0 &&
-			    pthread_create(&thread, NULL, report_loading, &loading) == 0;
+	bool is_reporting =
+		loading.done_fd >= 0 && thread_start(&thread, NULL, report_loading, &loading) == 0;
 	int r = replica_open(out, config, err);
 
 	if (is_reporting) {
