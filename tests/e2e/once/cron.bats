@@ -129,13 +129,13 @@ check_is_silent()
 
 @test "cron: the daily check of watch-cron-job reports a hang and a crash" {
 	install_daily_check
-	install_job backup <<<'touch started; exec sleep 600'
+	install_job backup <<<'touch started; exec tail -f /dev/null'
 	run_cron 01:30 >/dev/null 3>&- 4>&- &
 	night=$!
 	wait_until 60 test -e host/root/started
 	check_mails 'ONCE WARNING'
-	wait_until 60 cron_host_pids sleep
-	kill -KILL "$(cron_host_pids sleep)"
+	wait_until 60 cron_host_pids tail
+	kill -KILL "$(cron_host_pids tail)"
 	wait "$night"
 	check_mails ': crashed'
 }
