@@ -317,6 +317,62 @@ rotate()
 	cmp p/second backup/1
 }
 
+@test "ckcheck update: a snapshot from before a repair fails, even with a coarse mtime" {
+	local repair day=0
+
+	touch -d 2020-01-01 p/1
+	update
+	ckcheck protect -o set.par2 p/1
+	for repair in 'scrub --restore=p/1 S' 'scrub --repair S' 'repair set.par2'; do
+		mkdir "day$((++day))"
+		ln p/1 "day$day/link"
+		update # records the new ctime
+		rot p/1
+		mv "day$day" p
+		cp -p p/2 "p/day$day/1" # unrelated, with the same name, size and mtime
+		touch -r p/1 "p/day$day/1"
+		# shellcheck disable=SC2086 # several words
+		ckcheck $repair
+		run -1 --separate-stderr update
+		assert_equal "$output" $'FAILED\t'"p/day$day/link"
+		ckcheck scrub -q --restore "p/day$day/link" S
+		cmp "p/day$day/link" backup/1
+	done
+}
+
+@test "ckcheck: the hints for a rotation over a FAILED file lead to the right --accept" {
+	tamper p/7
+	run -1 update
+	rotate 1 7
+	for _ in 1 2; do
+		run -1 update
+		assert_output_has 'renamed to names that had failed: p/7;'
+	done
+	run -1 ckcheck scrub -q S
+	assert_output_has 'first run the usual update command'
+	run -1 ckcheck status S
+	assert_output_has 'first run the usual update command'
+	rm -r S.recovery
+	run -1 ckcheck scrub --restore p/6 S
+	[[ $output != *'saved old version'* ]]
+}
+
+@test "ckcheck scrub: files that were renumbered in place need only an update" {
+	local i
+
+	for i in 1 2 3; do
+		touch -d "2020-02-0$i" "p/$i" "backup/$i"
+	done
+	update
+	cp -p backup/1 p/2
+	cp -p backup/2 p/3
+	cp -p backup/3 p/1
+	run -1 ckcheck scrub -q --repair S
+	assert_output_has 'first run the usual update command'
+	update
+	ckcheck scrub -q S
+}
+
 @test "ckcheck update: a new hard link to a doubtful file with an older mtime fails" {
 	overwrite p/1
 	touch -d 2010-01-01 p/1

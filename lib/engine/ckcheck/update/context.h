@@ -50,6 +50,16 @@ struct update {
 	struct map deferred; /* failed files that are not reported yet -> enum change_kind */
 	struct move_detect moves; /* digests of missing files -> index of their first line */
 	struct origins origins;
+	struct {
+		struct map index; /* size and mtime -> index in `items` */
+		struct replaced_version {
+			const struct subtree *tree; /* contains `path` */
+			const char *path;
+			size_t line; /* the first line of the repaired file */
+		} *items;
+		size_t count, cap;
+		bool is_indexed;
+	} replaced; /* the versions that repairs have saved (replaced.h) */
 	struct copy_evidence copies;
 	struct difference *differences; /* not classified yet */
 	size_t difference_count, difference_cap;
@@ -90,6 +100,7 @@ struct update {
 	uint64_t relisted; /* files whose lines were taken from `former` */
 	struct failure_sample originals_skipped; /* NAME.damaged files */
 	struct failure_sample missing, failed[CHANGE_COUNT];
+	struct failure_sample blocking; /* failed names to which an intact file was renamed */
 	struct failure_sample removed; /* missing files that had failed; not in `missing` */
 	uint64_t unreadable, unstable;
 	bool was_renewing; /* the previous update did not finish its recovery sets */

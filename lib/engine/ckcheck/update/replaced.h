@@ -1,0 +1,17 @@
+/*
+ * Recognizes, for `ckcheck update`, a snapshot that was taken of a damaged file before its repair.
+ * The listed file is intact again, so only the version that the repair has saved shows the damage.
+ */
+#ifndef ENGINE_CKCHECK_UPDATE_REPLACED_H
+#define ENGINE_CKCHECK_UPDATE_REPLACED_H
+
+#include "engine/ckcheck/update/context.h"
+
+/*
+ * If an unlisted file has the mtime of an entry, but the contents of a version of it that a repair
+ * has replaced, add that entry to u->origins and return it. Otherwise return NULL. Saved versions
+ * that cannot be read are ignored, and at most 32 of one size and mtime are compared.
+ */
+const struct origin *replaced_find_origin(struct update *u, const struct difference *d);
+
+#endif
