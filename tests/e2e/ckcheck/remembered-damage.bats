@@ -391,6 +391,44 @@ rotate()
 	assert_output_has $'FAILED\tp/outside/link'
 }
 
+@test "ckcheck update: a new hard link to a damaged file fails after the listed name is restored" {
+	mkdir p/day2 p/day3
+	rot p/1
+	ln p/1 p/day2
+	ln p/1 p/day3
+	ckcheck scrub -q --restore p/1 S
+	run -1 update --max-changes 100%
+	assert_output_has $'FAILED\tp/day2/1'
+	assert_output_has $'FAILED\tp/day3/1'
+	ckcheck scrub -q --restore p/day2/1 --restore p/day3/1 S
+	update
+	cmp p/day3/1 backup/1
+}
+
+@test "ckcheck update: a damaged copy of a listed file does not pass for a new file in a free name" {
+	local mtime
+
+	touch -d '2010-01-01 12:00:00.123456789' p/3
+	update
+	mv p/2 p/0
+	head -c 100 p/3 >p/2
+	rm p/3
+	for mtime in 12:00:00.123456789 12:00:00; do # as it was, and rounded
+		touch -d "2010-01-01 $mtime" p/2
+		run -1 update --dry-run
+		assert_output_has $'FAILED\tp/2'
+	done
+}
+
+@test "ckcheck update: a truncated file is not the move of an empty file with the same mtime" {
+	touch -r p/1 p/empty
+	update
+	echo text >p/empty
+	keep_mtime p/1 truncate -s 0 p/1
+	run -1 update
+	assert_output_has $'FAILED\tp/1'
+}
+
 @test "ckcheck update: an older file can take the name of a file that has moved" {
 	rotate 1 2
 	touch -d 2010-01-01 p/1
