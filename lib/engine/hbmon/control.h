@@ -69,6 +69,9 @@ const char *control_validate_address(const char *address);
 /* Return the name of the target for messages. */
 const char *control_target_name(const struct control_target *target);
 
+/* Return the option that takes the result of control_target_name: "--control" or "--listen". */
+const char *control_target_option(const struct control_target *target);
+
 /*
  * Send a request, or ask for the state of all senders if request is NULL, and append the response
  * to text, which must be empty. A successful response ends with an empty line. Return 0 or a

@@ -130,6 +130,14 @@ has_exited()
 	"${inside[@]}" hbmon wait "${WAIT[@]}" tcp://127.0.0.1:7788 localhost:7788
 }
 
+@test "hbmon wait: the hint for an ambiguous HOST:PORT names the monitor of HBMON_CONTROL" {
+	printf '%s\n' '[sender db:5432]' >hbmon.conf
+	start hbmon watch --config hbmon.conf --listen "$monitor" --control "$PWD/control"
+	hbmon until --interval 10ms -- hbmon status --control "$PWD/control"
+	HBMON_CONTROL=$PWD/control run -64 hbmon wait -w 50ms db:5432
+	assert_output_has "add --control $PWD/control"
+}
+
 @test "hbmon wait: exec: is offered only where it is accepted" {
 	run -64 hbmon wait postgres://db/app
 	[[ $output != *' exec:'* ]]
