@@ -340,6 +340,16 @@ rotate()
 	done
 }
 
+@test "ckcheck update: a snapshot from before a repair is no edit of the name that it takes" {
+	touch -d 2021-01-01 p/1
+	update
+	rot p/1
+	ln -f p/1 p/2
+	ckcheck scrub -q --restore p/1 S
+	run -1 update
+	assert_output_has $'FAILED\tp/2'
+}
+
 @test "ckcheck: the hints for a rotation over a FAILED file lead to the right --accept" {
 	tamper p/7
 	run -1 update

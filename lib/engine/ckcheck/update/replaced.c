@@ -1,6 +1,6 @@
 /*
  * Indexes the versions that repairs have saved (recovery/damaged_copy.h) by size and mtime. The
- * index is built when the first new file is found, and a version is read only if both match.
+ * index is built at the first lookup, and a version is read only if both match.
  */
 #include "engine/ckcheck/update/replaced.h"
 

@@ -8,7 +8,7 @@
 #include "engine/ckcheck/update/context.h"
 
 /*
- * If an unlisted file has the mtime of an entry, but the contents of a version of it that a repair
+ * If a file has the mtime of an entry, but the contents of a version of it that a repair
  * has replaced, add that entry to u->origins and return it. Otherwise return NULL. Saved versions
  * that cannot be read are ignored, and at most 32 of one size and mtime are compared.
  */
