@@ -117,6 +117,20 @@ has_exited()
 	[ ! -e ran ]
 }
 
+@test "hbmon wait: refuses a broken HOST:PORT at once, but not other names with a colon" {
+	for name in :5432 : db: db:0 db:99999 db:80/health '[::1]:' '[::1]:99999'; do
+		run -64 hbmon wait -w 50ms "$name"
+		assert_output_has 'not a valid HOST:PORT'
+		run -124 hbmon wait -w 10ms -l "$monitor" "$name"
+	done
+	run -64 hbmon wait -w 50ms db:5432 :6379
+	assert_output_has 'not a valid HOST:PORT'
+	run -65 hbmon wait -w 50ms - <<<db:
+	run -64 hbmon wait -w 50ms ''
+	run -64 hbmon wait -w 50ms 'db 5432'
+	run -124 hbmon wait -w 10ms db:primary job:2nd web:eu:1 team/web:1 fe80::1 '[::1]'
+}
+
 @test "hbmon wait: refuses a HOST:PORT that the default monitor knows as a name" {
 	unshare -n ip link set lo up || skip_denied 'network namespaces'
 	printf '%s\n' '[sender 127.0.0.1:7788]' >hbmon.conf
