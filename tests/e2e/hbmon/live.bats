@@ -103,6 +103,13 @@ has_exited()
 	hbmon wait "${WAIT[@]}" --wait 30000 --probe exec:true a
 }
 
+@test "hbmon wait: the hint for -t 0, which is unlimited in wait-for-it, gives the longest wait" {
+	run -64 hbmon wait db:5432 -t 0
+	assert_output_has '-t 365d'
+	[[ $output != *--check-timeout* ]]
+	hbmon wait -t 365d --probe exec:true a
+}
+
 @test "hbmon wait: HOST:PORT is a TCP port, unless an option selects a monitor" {
 	run -124 hbmon wait -w 50ms "$monitor" -- touch ran
 	assert_output_has "tcp://$monitor is not live"
