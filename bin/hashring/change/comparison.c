@@ -253,9 +253,11 @@ static void warn_of_unsampled_node(const struct ring_diff *d, const struct diff_
 	const struct loaded_ring *other = is_old ? d->new.loaded : d->old.loaded;
 	bool *has_moves = mem_zalloc(side->loaded->spec.node_count, sizeof(has_moves[0]));
 
-	for (size_t i = 0; i < d->moves.count; i++)
-		has_moves[is_old ? d->moves.items[i].route.drop : d->moves.items[i].route.to] =
-			true;
+	for (size_t i = 0; i < d->moves.count; i++) {
+		uint32_t node = is_old ? d->moves.items[i].route.drop : d->moves.items[i].route.to;
+
+		has_moves[node] = true;
+	}
 	for (uint32_t i = 0; i < side->loaded->spec.node_count; i++) {
 		uint32_t match = side->index_in_other[i];
 
