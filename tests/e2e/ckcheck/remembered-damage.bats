@@ -415,7 +415,7 @@ rotate()
 	cmp p/day3/1 backup/1
 }
 
-@test "ckcheck update: a damaged copy of a listed file does not pass for a new file in a free name" {
+@test "ckcheck update: a damaged copy of a listed file is not taken for a new file in a free name" {
 	local mtime
 
 	touch -d '2010-01-01 12:00:00.123456789' p/3
