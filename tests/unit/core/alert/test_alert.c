@@ -126,6 +126,28 @@ static void test_alert__a_refresh_continues_after_an_acknowledgement(void **stat
 	world_release(&w);
 }
 
+static void test_alert__a_pending_refresh_does_not_pass_to_another_receiver(void **state)
+{
+	struct world w = { .count = 1, .receiver_count = 2, .routes[0].refresh_ms = 10 * SECOND };
+	struct alert_route other;
+
+	(void)state;
+	world_start(&w);
+	observe_all(&w, down(1), failing);
+	world_run(&w, SECOND);
+	w.nodes[0].faults[0] = REFUSES;
+	world_run(&w, 15 * SECOND);
+	other = w.routes[1];
+	w.routes[1] = w.routes[0];
+	w.routes[0] = other;
+	w.nodes[0].faults[0] = WORKS;
+	w.nodes[0].faults[1] = REFUSES;
+	alert_set_receivers(w.nodes[0].core, w.routes, 2);
+	world_run(&w, 5 * SECOND);
+	assert_int_equal(w.notice_count, 2);
+	world_release(&w);
+}
+
 static void test_alert__a_rejected_incident_blocks_no_other(void **state)
 {
 	struct world w = { .count = 1, .receiver_count = 1, .poison = 7 };
