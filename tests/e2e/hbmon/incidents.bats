@@ -165,6 +165,29 @@ count_ids()
 	wait_until 60 got ops 'resolved web2'
 }
 
+@test "hbmon: a warning survives a restart during maintenance, unless it was cleared" {
+	receiver ops
+	start mon1
+	send web1
+	send web2
+	send web3
+	hbmon set -l "${address[mon1]}" 'web[12]' degraded=on
+	wait_until 60 got ops firing
+	hbmon set -l "${address[mon1]}" 'web*' maintenance=on
+	hbmon set -l "${address[mon1]}" web2 degraded=off
+	hbmon set -l "${address[mon1]}" web3 degraded=on
+	hbmon set -l "${address[mon1]}" 'web*' maintenance=on
+	stop mon1 TERM
+	start mon1
+	hbmon set -l "${address[mon1]}" 'web*' maintenance=off
+	wait_until 60 has_metric mon1 \
+		'hbmon_health{type="sender",name="web2",state="up",health="up",severity="critical"} 1'
+	is_in_state mon1 web1 degraded
+	is_in_state mon1 web3 degraded
+	wait_until 60 got ops 'firing web3 degraded'
+	run -1 grep 'resolved web1' ops
+}
+
 @test "hbmon: a new receiver gets the open incidents, and an invalid one changes nothing" {
 	receiver ops
 	start mon1

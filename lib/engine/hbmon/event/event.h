@@ -76,7 +76,7 @@ struct event {
 	uint64_t warnings; /* for a degraded probe: the reported bits of enum probe_warning */
 	bool is_announced; /* this event is announced, so it triggers the hook */
 	bool announced_degraded;
-	bool has_hidden_failure; /* a failure or warning has not been announced yet */
+	bool has_hidden_failure; /* maintenance or flapping hides a failure or warning */
 	bool is_acknowledged; /* an operator has acknowledged the failure */
 	bool is_declared; /* the sender has left, and is expected to return */
 	bool is_done; /* in EVENT_HOOK: the hook will not be retried */

@@ -156,6 +156,10 @@ static void post_event(struct subject *s, const struct event *change,
 	e.announced = suppression->announced_state;
 	e.announced_degraded = suppression->announced_degraded;
 	e.has_hidden_failure = suppression->has_hidden_failure;
+	/* Maintenance and flapping hide the degraded condition, which a restart must restore. */
+	if (suppression->state == PEER_UP && e.condition != SUPPRESSION_CONDITION_NONE &&
+	    e.condition != SUPPRESSION_CONDITION_DEGRADED)
+		e.has_hidden_failure = suppression->is_degraded;
 	e.maintenance_until_ms = until_wall_ms(suppression);
 	if (!suppression->is_degraded)
 		e.warnings = 0;
@@ -406,6 +410,8 @@ void subject_table_restore(struct subject_table *s, const struct event *e)
 {
 	struct subject *subject = subject_table_find(s, span_str(e->name), e->type);
 	enum peer_state state = e->state;
+	bool has_hidden_warning =
+		e->has_hidden_failure && e->condition != SUPPRESSION_CONDITION_NONE;
 	struct suppression *suppression;
 
 	if (subject == NULL)
@@ -420,7 +426,8 @@ void subject_table_restore(struct subject_table *s, const struct event *e)
 		suppression->state = state;
 	else if (suppression->state == PEER_UNKNOWN)
 		suppression->state = e->announced;
-	suppression->is_degraded = e->condition == SUPPRESSION_CONDITION_DEGRADED;
+	suppression->is_degraded = e->condition == SUPPRESSION_CONDITION_DEGRADED ||
+				   (suppression->state == PEER_UP && has_hidden_warning);
 	/* The penalty is not stored, so the timer announces the end of flapping at once. */
 	suppression->is_flapping = e->condition == SUPPRESSION_CONDITION_FLAPPING;
 	suppression->announced_state = e->announced;
