@@ -188,6 +188,23 @@ count_ids()
 	run -1 grep 'resolved web1' ops
 }
 
+@test "hbmon: a failure keeps its cause and output if its maintenance is extended" {
+	# shellcheck disable=SC2016 # the monitor's shell expands them
+	printf '%s\n' 'hook = echo "$HBMON_CAUSE $HBMON_OUTPUT" >>hooks' '[job backup]' 'every = 1h' \
+		'[receiver ops]' 'type = command' 'command = echo "$HBMON_OUTPUT" >>ops' \
+		'group-wait = 0s' >>hbmon.conf
+	start mon1
+	hbmon set -l "${address[mon1]}" backup maintenance=on
+	run -3 hbmon run -n backup --to "$targets" --spool . -- sh -c 'echo disk full; exit 3'
+	wait_until 60 is_in_state mon1 backup down
+	hbmon set -l "${address[mon1]}" backup maintenance=on until=+2d
+	hbmon ack -l "${address[mon1]}" backup
+	hbmon set -l "${address[mon1]}" backup maintenance=off
+	wait_until 60 test -s ops
+	grep -x 'disk full' ops
+	wait_until 60 grep -x 'exit:3 disk full' hooks
+}
+
 @test "hbmon: a new receiver gets the open incidents, and an invalid one changes nothing" {
 	receiver ops
 	start mon1

@@ -179,6 +179,7 @@ static void post_same_state(struct subject *s, enum peer_state previous, struct 
 {
 	struct event e = subject_last_event(s);
 	uint64_t now_ms = clock_wall_ms();
+	bool is_still_hidden = s->state == PEER_DOWN && s->suppression.has_hidden_failure;
 
 	if (s->state != PEER_UP && now_ms > e.time_ms)
 		e.silent_ms += now_ms - e.time_ms; /* the silence has continued since that event */
@@ -186,10 +187,10 @@ static void post_same_state(struct subject *s, enum peer_state previous, struct 
 	e.cause = cause;
 	e.number = 0; /* the queue assigns a new one */
 	/*
-	 * Repeat the last event's output only if that event was not announced and this one is, so
-	 * that the hook gets the output once.
+	 * The hook gets the output once. Repeat it only if it has not been announced yet, and this
+	 * event announces it or must preserve it for a later announcement.
 	 */
-	if (e.is_announced || announcement == SUPPRESSION_QUIET)
+	if (e.is_announced || (announcement == SUPPRESSION_QUIET && !is_still_hidden))
 		e.output = span_of(NULL, 0);
 	post_event(s, &e, announcement);
 }
@@ -278,7 +279,9 @@ static void on_due(void *arg)
 		post_same_state(s, before, (struct event_cause){ .kind = CAUSE_STABLE },
 				announcement);
 	} else if (announcement != SUPPRESSION_QUIET) { /* a withheld change is announced now */
-		post_same_state(s, before, last.cause, announcement);
+		/* An operator's request may have followed the failure, with a cause of its own. */
+		post_same_state(s, before, s->state == PEER_DOWN ? last.reason : last.cause,
+				announcement);
 	} else if (was_maintained && s->suppression.maintenance_until_ms == 0) {
 		/* Maintenance has ended, and there is no change to announce. */
 		post_same_state(s, last.state, (struct event_cause){ .kind = CAUSE_MAINTENANCE },
