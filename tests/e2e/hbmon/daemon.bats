@@ -227,6 +227,37 @@ pad_journal()
 	echo >>state/events
 }
 
+# watch_rotating INJECTION [OPTION...]: start a monitor whose journal is due for rotation, with this
+# fault of strace in linkat. The sender "db" is already down.
+watch_rotating()
+{
+	needs_strace
+	mkdir state
+	watch --state state
+	hbmon send -n db "$monitor" -- false || :
+	wait_until 60 has db down exit:1
+	kill "$watcher"
+	wait "$watcher"
+	pad_journal 0
+	strace -D -f -o trace -e trace=linkat -e "inject=linkat:$1" hbmon watch --listen "$monitor" \
+		--ready-fd 9 --state state "${@:2}" 9>ready >events 2>log 3>&- 4>&- &
+	watcher=$!
+	pids+=("$watcher")
+	read -r _ <ready
+	wait_until 60 grep -q linkat trace
+}
+
+# bats test_tags=slow
+@test "hbmon: hooks run while the disk hangs in a rotation of the journal" {
+	watch_rotating delay_enter=600s --hook 'echo "$HBMON_NAME" >>hooks'
+	tracer=$(awk '/^TracerPid/ { print $2 }' "/proc/$watcher/status")
+	pids+=("$tracer")
+	send web
+	wait_until 60 grep -qsx web hooks
+	grep -q 'the disk is slow' log
+	kill -KILL "$tracer"
+}
+
 @test "hbmon: a hook that a reload adds does not run for earlier events after a restart" {
 	mkdir state
 	start 'state = state'
