@@ -258,6 +258,17 @@ watch_rotating()
 	kill -KILL "$tracer"
 }
 
+@test "hbmon: the journal rotates on a file system without hard links" {
+	watch_rotating error=EPERM
+	wait_until 60 test -e state/events.1
+	kill "$watcher"
+	wait "$watcher"
+	mv state/events state/events.new # as after a crash between the two renames
+	rm ready
+	watch --state state
+	assert_equal "$(hbmon status -l "$monitor" db | cut -f 2)" down
+}
+
 @test "hbmon: a hook that a reload adds does not run for earlier events after a restart" {
 	mkdir state
 	start 'state = state'
