@@ -57,6 +57,25 @@ has_running()
 	responds 405 -X DELETE "$url"
 }
 
+# last_success: print the time of the job's last success, or 0.
+last_success()
+{
+	curl -sf "http://$page/metrics" |
+		awk '/^hbmon_job_last_success/ { time = $2 } END { print time == "" ? 0 : time }'
+}
+
+@test "hbmon: a repeated report of a run's end does not change the last success" {
+	start
+	responds 200 "$url/fail?rid=a"
+	responds 200 "$url?rid=a"
+	assert_equal "$(last_success)" 0
+	responds 200 "$url?rid=b"
+	responds 200 "$url?rid=c"
+	latest=$(last_success)
+	responds 200 "$url?rid=b"
+	assert_equal "$(last_success)" "$latest"
+}
+
 @test "hbmon: a failure is recorded whatever its query contains" {
 	start
 	responds 200 "$url/start?host=a"
