@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/num.h"
 
 #include "base/banned.h"
 
@@ -49,15 +50,10 @@ void detector_beat(struct detector *d, const struct detector_beat *beat, uint64_
 	d->interval_us = beat->interval_us;
 }
 
-uint64_t detector_expected_us(const struct detector *d, uint64_t sent_us)
-{
-	assert(d->delay_count > 0);
-	return sent_us + d->shift_us;
-}
-
 uint64_t detector_deadline(const struct detector *d, uint64_t within_us)
 {
 	if (d->last_number == 0)
 		return UINT64_MAX;
-	return detector_expected_us(d, d->last_sent_us) + within_us;
+	/* The mean is far too high for minutes if this clock has stood still, as in a paused VM. */
+	return num_min(d->last_sent_us + d->shift_us, d->last_at_us + d->interval_us) + within_us;
 }

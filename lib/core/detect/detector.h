@@ -48,14 +48,8 @@ void detector_reset(struct detector *d);
 void detector_beat(struct detector *d, const struct detector_beat *beat, uint64_t now_us);
 
 /*
- * Return the local time at which a heartbeat sent at sent_us (on the sender's clock) is expected.
- * At least one heartbeat must have been recorded.
- */
-uint64_t detector_expected_us(const struct detector *d, uint64_t sent_us);
-
-/*
  * Return the time at which to suspect the sender: within_us after the expected arrival of its
- * newest heartbeat. A failure is thus detected within within_us plus the mean delay. Return
+ * newest heartbeat, which is taken to be at most one interval after the actual arrival. Return
  * UINT64_MAX if no heartbeat has arrived.
  */
 uint64_t detector_deadline(const struct detector *d, uint64_t within_us);

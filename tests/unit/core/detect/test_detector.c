@@ -80,6 +80,24 @@ static void test_detector__a_late_beat_does_not_move_the_next_deadline(void **st
 	assert_int_equal(detector_deadline(&d, 3 * SECOND), 67 * SECOND + 800000 / DETECTOR_WINDOW);
 }
 
+/* The monitor's clock stands still while its virtual machine is paused, unlike the sender's. */
+static void test_detector__a_paused_monitor_detects_the_next_failure_in_time(void **state)
+{
+	struct detector d;
+
+	(void)state;
+	detector_reset(&d);
+	for (uint64_t i = 1; i <= 64; i++) {
+		uint64_t number = i < 64 ? i : i + 1200;
+		struct detector_beat beat = { .number = number,
+					      .sent_us = number * SECOND,
+					      .interval_us = SECOND };
+
+		detector_beat(&d, &beat, i * SECOND);
+	}
+	assert_int_equal(detector_deadline(&d, 3 * SECOND), 68 * SECOND);
+}
+
 /* A sender that always wakes up late is still on schedule after a million heartbeats. */
 static void test_detector__beats_do_not_drift(void **state)
 {
