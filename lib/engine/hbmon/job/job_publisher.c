@@ -246,6 +246,18 @@ static bool may_reports_follow(const struct job_publisher *p,
 }
 
 /*
+ * Return whether to show a job as suspect, if its failure is not certain or not frequent enough. A
+ * job that is shown as down stays down, unless it has certainly failed too few times.
+ */
+static bool becomes_suspect(const struct subject *shown, bool is_reported_exit, bool is_below_fall,
+			    bool is_awaiting_reports)
+{
+	if (is_down(shown))
+		return is_below_fall && !is_awaiting_reports;
+	return is_reported_exit || !is_awaiting_reports;
+}
+
+/*
  * Show as much of the job's evaluated state as this monitor can be sure of. A failure that is not
  * certain yet, or has occurred fewer times than the setting `fall`, is at most shown as suspect.
  */
@@ -302,19 +314,8 @@ static void publish(struct job_publisher *p, const struct job_view *v,
 		show(p, v, &state->result);
 	} else {
 		bool is_reported_exit = r.cause == PEER_EXIT && !is_missed;
-		bool is_suspect;
 
-		/*
-		 * The failure is not certain, or not frequent enough. A job that is shown as down
-		 * stays down, unless it has certainly failed too few times. Any other job becomes
-		 * suspect if it has reported the failure, or if no report can follow.
-		 */
-		if (is_down(shown))
-			is_suspect = is_below_fall && !is_awaiting_reports;
-		else
-			is_suspect = is_reported_exit || !is_awaiting_reports;
-
-		if (is_suspect) {
+		if (becomes_suspect(shown, is_reported_exit, is_below_fall, is_awaiting_reports)) {
 			r.state = PEER_SUSPECT;
 			show(p, v, &r);
 		}
