@@ -240,6 +240,40 @@ run_plan()
 	assert_status 0
 }
 
+@test "tpc-coord: an SQLite virtual table can be dropped" {
+	sqlite3 db 'create virtual table search using fts5(a)'
+	plan 'drop table search'
+	run_plan
+	assert_status 0
+	assert_equal "$(sqlite3 db "select name from sqlite_master where name like 'search%'")" ''
+}
+
+@test "tpc-coord: PRAGMA foreign_keys=ON resumes SQLite's foreign key actions" {
+	sqlite3 db 'create table child (id references account on delete cascade);
+		insert into child values (1)'
+	plan 'pragma foreign_keys = off;' 'pragma foreign_keys = on;' \
+		'delete from account where id = 1;' 'insert into account (id) values (1)'
+	run_plan
+	assert_status 0
+	assert_equal "$(sqlite3 db 'select count(*) from child')" 0
+}
+
+@test "tpc-coord: an SQLite migration may turn defer_foreign_keys off after suspending the keys" {
+	local start='pragma defer_foreign_keys = on;' off='pragma foreign_keys = off;'
+	local end='pragma foreign_keys = on; pragma defer_foreign_keys = off'
+
+	sqlite3 db 'create table child (id references account); insert into child values (1)'
+	plan "$start" "$off" 'create table new (id integer primary key);' \
+		'insert into new select id from account;' 'drop table account;' \
+		'alter table new rename to account;' "$end"
+	run_plan
+	assert_status 0
+	plan "$start" 'insert into child values (3);' "$off" "$end"
+	run_plan
+	assert_status 1
+	assert_stderr_has 'a row of child violates a foreign key'
+}
+
 @test "tpc-coord: an SQLite statement without a row count satisfies no directive" {
 	sqlite3 db 'create view v as select * from account;
 		create trigger t instead of update on v begin update account set balance = 0; end'

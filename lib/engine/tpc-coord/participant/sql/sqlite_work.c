@@ -43,7 +43,8 @@ struct sqlite_work {
 	struct err why;
 	struct buf dropped; /* the table that the current statement drops, if any */
 	bool would_cascade; /* dropping it would change another table */
-	bool suspends_keys; /* after PRAGMA foreign_keys=OFF, they are checked when the work ends */
+	bool suspends_keys; /* the latest PRAGMA foreign_keys has turned them off */
+	bool checks_keys_at_end; /* they are or were suspended */
 };
 
 /* --- Restrictions. */
@@ -102,18 +103,22 @@ static int authorize(void *arg, int action, const char *name, const char *value,
 	struct sqlite_work *w = arg;
 
 	(void)schema, (void)trigger; /* the rules do not depend on these */
-	/* A DROP TABLE is about to change another table through an ON DELETE action. */
-	if (would_cascade(w, action, name))
+	/*
+	 * Look for ON DELETE actions only while the statement is compiled. While it runs, a virtual
+	 * table may drop the several tables that hold its data.
+	 */
+	if (w->prepared == NULL && would_cascade(w, action, name))
 		return SQLITE_DENY;
 	if (action == SQLITE_PRAGMA && value != NULL) { /* the pragma is set, not read */
 		if (is_fixed_pragma(name))
 			return SQLITE_DENY;
-		/* Turning defer_foreign_keys off would discard the pending violations. */
-		if (sqlite->sqlite3_stricmp(name, "defer_foreign_keys") == 0 && !is_on(value))
+		/* This discards the pending violations, which only a full check finds again. */
+		if (sqlite->sqlite3_stricmp(name, "defer_foreign_keys") == 0 && !is_on(value) &&
+		    !w->checks_keys_at_end)
 			return SQLITE_DENY;
-		/* After foreign_keys=OFF, the keys are checked only when the work ends. */
-		w->suspends_keys |=
-			sqlite->sqlite3_stricmp(name, "foreign_keys") == 0 && !is_on(value);
+		if (sqlite->sqlite3_stricmp(name, "foreign_keys") == 0)
+			w->suspends_keys = !is_on(value);
+		w->checks_keys_at_end |= w->suspends_keys;
 	}
 	return action == SQLITE_TRANSACTION || action == SQLITE_ATTACH ? SQLITE_DENY : SQLITE_OK;
 }
@@ -352,7 +357,7 @@ static int finish_work(struct sqlite_work *w)
 {
 	int code;
 
-	if (!w->suspends_keys)
+	if (!w->checks_keys_at_end)
 		return END_OF_WORK;
 	enforce_keys(w, true);
 	w->failure.line = 0; /* a violation belongs to no single statement */
@@ -373,8 +378,8 @@ static int finish_statement(struct sqlite_work *w)
 
 	(void)sqlite->sqlite3_finalize(w->prepared); /* it has succeeded */
 	w->prepared = NULL;
-	if (w->suspends_keys)
-		enforce_keys(w, false);
+	if (w->checks_keys_at_end)
+		enforce_keys(w, !w->suspends_keys);
 	if (!has_count && w->statement.has_expectation)
 		return err_set(&w->why, -ERANGE, "the statement has no row count for \\expect");
 	return sql_statement_check_rows(&w->statement, count, &w->why);
