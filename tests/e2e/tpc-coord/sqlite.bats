@@ -314,6 +314,19 @@ commit_long_ago()
 	assert_file_is papers/page new
 }
 
+@test "tpc-coord: resolve --at rolls no branch back while SQLite may have committed" {
+	local id
+
+	needs_strace
+	commit_long_ago
+	id=$(tpc-coord orphans --log none --list --older 0s file:papers | cut -f1)
+	run_tool tpc-coord resolve --log log --reason stuck --at file:papers "$id" abort
+	assert_status 1
+	assert_stderr_has 'run tpc-coord resolve x abort'
+	tpc-coord recover --log log
+	assert_file_is papers/page new
+}
+
 @test "tpc-coord: resolve finishes a commit whose row in SQLite has expired" {
 	needs_strace
 	commit_long_ago
