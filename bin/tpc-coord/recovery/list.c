@@ -40,6 +40,8 @@ static const struct opt options[] = {
 /* Return the word in the "state" column for a transaction in a log. */
 static const char *state_of(const struct txn_entry *t, bool is_log_in_use)
 {
+	struct txn restored;
+
 	if (t->is_mixed)
 		return "mixed";
 	if (t->is_damaged)
@@ -57,7 +59,7 @@ static const char *state_of(const struct txn_entry *t, bool is_log_in_use)
 	/* Its process is gone, so the state is what recovery will do. */
 	if (t->last == TXN_RECORD_COMMIT)
 		return "committing";
-	if (t->last == TXN_RECORD_AGENT)
+	if (txn_entry_restore(t, &restored) && restored.state == TXN_DECIDING)
 		return "asking"; /* whether the participant that cannot prepare has committed */
 	if (t->last == TXN_RECORD_BEGIN && t->description.store.len > 0)
 		return "asking"; /* the store, which may have a commit */

@@ -327,6 +327,15 @@ commit_long_ago()
 	assert_file_is papers/page new
 }
 
+@test "tpc-coord: list does not promise the abort of a transaction with only SQLite" {
+	needs_strace
+	plan 'update account set balance = 0'
+	strace -f -o trace -P "$PWD/db-journal" -e 'inject=/^unlink:signal=KILL' \
+		tpc-coord run --log log plan || :
+	run_tool tpc-coord list --log log
+	assert_output_has asking
+}
+
 @test "tpc-coord: resolve finishes a commit whose row in SQLite has expired" {
 	needs_strace
 	commit_long_ago
