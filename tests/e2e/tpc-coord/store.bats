@@ -404,6 +404,9 @@ later()
 	run_tool tpc-coord forget --unfinished --log log old
 	assert_status 1
 	assert_stderr_has 'stop tpc-coord serve'
+	run_tool tpc-coord commit --log log old
+	assert_output_has $'old\tunknown'
+	assert_status 123
 	stop_serve
 	server=
 	tpc-coord forget --unfinished --log log old
@@ -415,6 +418,19 @@ later()
 	assert_output_has unknown
 	on log recover
 	assert_status 0
+}
+
+@test "tpc-coord serve --store: an expired decision in another log is reported as unknown" {
+	compile_preload fixed_clock
+	printf 'ledger %s\n\tselect 1\n' "$pg_address" >plan
+	FIXED_CLOCK=$((EPOCHSECONDS + 31 * 86400)) LD_PRELOAD=$PWD/fixed_clock.so \
+		start_serve --log log --every 1h
+	DIE_BEFORE='RESET ROLE' coordinator --id old
+	assert_status 137
+	paxosctl del -s "$store_url" --prefix holdfast/tpc/
+	run_tool tpc-coord commit --log log old
+	assert_output_has $'old\tunknown'
+	assert_status 123
 }
 
 @test "tpc-coord --store: recover and orphans tell how to retire a database that is gone" {

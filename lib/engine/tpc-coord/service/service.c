@@ -510,6 +510,8 @@ static void reply_from_log(struct request *req, const struct txn_entry *known)
 		return;
 	}
 	reply_collect_logged(known, &reply, &names);
+	if (txn_entry_may_have_expired(known, clock_wall_ms()))
+		reply_mark_expired(&reply);
 	if (req->message.kind == TXN_REQUEST_EXEC && reply.outcome == TRANSACTION_OPEN)
 		refuse_work(req); /* a reply of "open" would mean that the work was done */
 	else
