@@ -393,6 +393,22 @@ count_ids()
 	grep -q 'firing mon1 degraded' ops # a failed attempt may have written one byte
 }
 
+@test "hbmon: a full state disk is announced although a hook has already failed" {
+	mount -t tmpfs -o size=2m,mode=700 none mon1.state 2>/dev/null || skip_denied mounts
+	mounted=$PWD/mon1.state
+	printf '%s\n' 'hook = false' '[job backup]' 'every = 1h' >>hbmon.conf
+	receiver ops
+	start mon1
+	wait_until 60 got ops 'firing mon1 degraded'
+	cat /dev/zero >mon1.state/rest 2>/dev/null || :
+	# These reports are larger than the rest of a block.
+	for _ in {1..8}; do
+		run -1 hbmon run -n backup --to "$targets" --spool . -- sh -c 'seq 300; exit 1'
+	done
+	wait_until 60 grep -q 'the disk of its state directory is full' mon1
+	wait_until 60 got ops 'firing mon1 degraded' 2
+}
+
 # bats test_tags=slow
 @test "hbmon: a failure on a full state disk is resolved after a restart" {
 	local state=$PWD/mon1.state

@@ -357,14 +357,17 @@ static const char *describe_disk(struct cluster_health_faults faults)
 	return "";
 }
 
-/* Return the cause for the event about this monitor's faults. disk is from describe_disk. */
+/*
+ * Return the cause for the event about this monitor's faults. disk is from describe_disk. Each
+ * fault needs its own cause, because an open warning is sent again only for a new cause.
+ */
 static enum event_cause_kind main_cause(const char *disk, bool is_cut_off, bool has_reload_failed)
 {
 	if (disk[0] != '\0')
 		return CAUSE_START_FAILED;
 	if (is_cut_off)
 		return CAUSE_NO_RESPONSE;
-	return has_reload_failed ? CAUSE_MISCONFIGURED : CAUSE_START_FAILED;
+	return has_reload_failed ? CAUSE_MISCONFIGURED : CAUSE_PARTIAL; /* a hook has failed */
 }
 
 void cluster_health_set_faults(struct cluster_health *h, struct cluster_health_faults faults)
