@@ -32,7 +32,7 @@ struct hook_runner_context {
 	void *arg;
 };
 
-/* Check the syntax of the command. Return 0 or -EINVAL. */
+/* Check the options and the command (see command_check). Return 0, -EINVAL or -EACCES. */
 int hook_runner_check(const struct hook_runner_config *config, struct err *err)
 	__attribute__((warn_unused_result));
 

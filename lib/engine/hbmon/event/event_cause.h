@@ -12,7 +12,7 @@
 #include "core/detect/peer.h"
 
 enum event_cause_kind {
-	/* From the failure detector (enum peer_cause). Actions also use EXIT and UNREACHABLE. */
+	/* From the failure detector (enum peer_cause). Actions also use EXIT. */
 	CAUSE_NONE = PEER_NO_CAUSE,
 	CAUSE_HEARD = PEER_HEARD,
 	CAUSE_RESTARTED = PEER_RESTARTED,
@@ -35,7 +35,7 @@ enum event_cause_kind {
 	CAUSE_MISCONFIGURED,
 	CAUSE_PENDING, /* no run of a job has had an outcome yet */
 	CAUSE_DUPLICATE, /* several senders use one name */
-	/* Failures and warnings of probes, which also use UNREACHABLE, EXIT and HTTP_STATUS. */
+	/* Failures and warnings of probes, which also use UNREACHABLE, EXIT and START_FAILED. */
 	CAUSE_REFUSED,
 	CAUSE_NO_RESPONSE,
 	CAUSE_DNS,
@@ -44,10 +44,10 @@ enum event_cause_kind {
 	CAUSE_BODY,
 	CAUSE_SLOW,
 	CAUSE_CERTIFICATE,
-	CAUSE_PARTIAL,
+	CAUSE_PARTIAL, /* also of a monitor whose hook has failed */
 	CAUSE_INTERMITTENT,
-	/* Results of actions. */
 	CAUSE_HTTP_STATUS,
+	/* Results of actions. */
 	CAUSE_TIMEOUT,
 	CAUSE_START_FAILED,
 	/* Standard output was not being read. */

@@ -173,7 +173,7 @@ static void post_event(struct subject *s, const struct event *change,
 	schedule_timer(s);
 }
 
-/* Post an event that leaves the state unchanged, such as a reminder or a change of condition. */
+/* Post an event that leaves the state unchanged, such as a change of condition. */
 static void post_same_state(struct subject *s, enum peer_state previous, struct event_cause cause,
 			    enum suppression_result announcement)
 {
