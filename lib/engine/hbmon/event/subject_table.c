@@ -112,10 +112,11 @@ static void set_last(struct subject *s, const struct event *e)
 
 static uint64_t until_wall_ms(const struct suppression *suppression)
 {
-	return suppression->maintenance_until_ms == 0 ||
-			       suppression->maintenance_until_ms == UINT64_MAX
-		       ? suppression->maintenance_until_ms
-		       : suppression->maintenance_until_ms + clock_wall_offset_ms();
+	uint64_t until_ms = suppression->maintenance_until_ms;
+
+	if (until_ms == 0 || until_ms == UINT64_MAX)
+		return until_ms; /* no maintenance, or maintenance without an end */
+	return until_ms + clock_wall_offset_ms();
 }
 
 static uint64_t until_loop_ms(uint64_t until_ms)
