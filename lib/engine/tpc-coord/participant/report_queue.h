@@ -12,7 +12,10 @@
 /* name identifies the participant. Both arguments are valid only during the call. */
 typedef void report_queue_fn(void *arg, const char *name, const struct participant_report *report);
 
-/* Append a report. Return false, and leave the queue unchanged, if it does not fit. */
+/*
+ * Append a report, without its has_lasting_changes. Return false, and leave the queue unchanged, if
+ * it does not fit.
+ */
 bool report_queue_add(struct buf *queue, const char *name, const struct participant_report *report)
 	__attribute__((warn_unused_result));
 
