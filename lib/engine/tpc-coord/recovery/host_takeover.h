@@ -17,8 +17,8 @@ struct host_takeover;
 struct host_takeover_options {
 	struct participant_host host;
 	const char *store; /* URL of the store */
-	const char
-		*only_id; /* if set, take over only this transaction, even if it is not overdue */
+	/* If set, take over only this transaction, even if it is not overdue. */
+	const char *only_id;
 	struct tls_options tls; /* for the store */
 	struct decision_log *const *own; /* the logs that are open in this process */
 	size_t own_count;

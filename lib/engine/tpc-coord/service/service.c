@@ -694,6 +694,7 @@ static bool resolve_after_inquiry(struct request *req, struct transaction *t)
 	return resolve(req, t);
 }
 
+/* A reply with the status EXIT_YES is a success, whose text the client ignores. */
 static void on_forgotten(void *arg, enum decision_log_result result)
 {
 	refuse(arg, result == DECISION_LOG_DURABLE ? EXIT_YES : EXIT_IO, "cannot write the log");

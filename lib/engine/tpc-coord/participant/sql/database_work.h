@@ -20,8 +20,8 @@ enum {
 struct database_work {
 	const struct dialect *dialect;
 	const struct participant_call *call;
-	char changes
-		[DATABASE_WORK_VALUE_BYTES]; /* result of the dialect's `changes` query, or "" */
+	/* The result of the dialect's `changes` query, or "". */
+	char changes[DATABASE_WORK_VALUE_BYTES];
 	const bool *has_lasting_changes; /* the flag of the branch, or NULL */
 	struct lock_wait *lock_wait; /* explains a lock timeout; owned, and may be NULL */
 	/* private */
