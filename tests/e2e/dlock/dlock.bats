@@ -321,6 +321,39 @@ dead_waiter()
 	on_each_store dead_waiter
 }
 
+uptime_ms()
+{
+	echo $(($(cut -d ' ' -f 1 /proc/uptime | tr -d .) * 10))
+}
+
+uptime_exceeds()
+{
+	(($(uptime_ms) > $1))
+}
+
+late_waiter()
+{
+	local waiter stopped_ms
+
+	hold
+	dlock -q -T 6s "$k" -- sh -c 'echo "$DLOCK_DEADLINE" >deadline' &
+	waiter=$!
+	wait_until 60 places_are 2
+	kill -STOP "$waiter"
+	stopped_ms=$(uptime_ms)
+	let_go
+	wait_until 60 uptime_exceeds $((stopped_ms + 2100)) # its renewal is due
+	kill -CONT "$waiter"
+	wait "$waiter"
+	# The deadline is a fifth of the TTL before the end of the lease.
+	assert_compare "$(cat deadline)" -ge $((stopped_ms + 4800))
+}
+
+# bats test_tags=slow,ci
+@test "dlock: a waiter whose renewal is overdue renews before it starts the command" {
+	on_each_store late_waiter
+}
+
 lease_fd()
 {
 	local holder status=0
