@@ -125,13 +125,14 @@ rows()
 	call exec -v b=3 t h lost
 	assert_status 65
 	assert_stderr_has 'another value for b'
-	call exec -f plan t h
-	assert_status 65
+	echo file >work
+	call exec -f work t h
+	assert_status 0
 	call exec -v b=2 -v c=4 t h two
 	assert_status 0
 	call commit t
 	assert_status 0
-	[[ $(<seen) == '1 2 4 one two' ]]
+	[[ $(<seen) == '1 2 4 one file two' ]]
 }
 
 @test "tpc-coord exec: an SQLite REAL is printed so that it reads back exactly" {
