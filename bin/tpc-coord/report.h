@@ -6,7 +6,8 @@
  * - aborted: EXIT_NO, EXIT_RETRY if it is retryable, or EXIT_DEADLINE if the deadline caused it;
  * - a dry run that has passed: EXIT_YES, or EXIT_RETRY if participants are pending;
  * - mixed, because a participant ended contrary to the decision (a heuristic outcome): EXIT_MIXED;
- * - in doubt or unknown: EXIT_UNKNOWN.
+ * - in doubt or unknown: EXIT_UNKNOWN, or EXIT_MIXED if recovery cannot find out either, because
+ *   the decision has expired from the store.
  *
  * The reason for a failure is logged.
  */

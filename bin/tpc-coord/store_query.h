@@ -63,8 +63,8 @@ bool store_query_report_name(const struct store_query_name *q, struct out *out,
  * aborted. coordinator is the ID of the coordinator that began it.
  *
  * *decision_out becomes TXN_RECORD_COMMIT or TXN_RECORD_ABORT, or is unchanged if the store does
- * not know the transaction. Return EXIT_YES, or log an error and return EXIT_DENIED or
- * EXIT_UNAVAILABLE.
+ * not know the transaction. Return EXIT_YES, or log an error and return EXIT_DENIED,
+ * EXIT_UNAVAILABLE, or EXIT_UNKNOWN if the store may have been changed.
  */
 enum exit_code store_query_abandon(const struct txn_entry *t, uint64_t coordinator,
 				   struct tls_options tls, enum txn_record *decision_out);

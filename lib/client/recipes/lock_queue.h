@@ -76,7 +76,7 @@ struct lock_entry {
 	uint64_t slots; /* for LOCK_SLOTS */
 	struct span host, command;
 	uint64_t pid, since_s; /* since_s: seconds since the epoch, by the clock of host */
-	bool is_holder; /* set only by lock_queue_read */
+	bool is_holder; /* not set by lock_entry_parse */
 	bool has_failed; /* a marker; lock_queue_read omits those of running holders */
 	bool is_confirmed; /* a marker that its holder has written again, after a failure */
 };
