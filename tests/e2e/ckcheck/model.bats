@@ -47,10 +47,12 @@ run_rename_model()
 
 @test "ckcheck update: no history of hard-linked snapshots gets damage recorded" {
 	run_rename_model snapshots 6
+	SEED=179 MODEL_SEEDS=1 run_rename_model snapshots 1 # an intact link takes a FAILED name
 }
 
 @test "ckcheck update: no history of rotations spreads a failure along the chain" {
 	run_rename_model rotations 6
+	run_rename_model chains 8
 }
 
 @test "ckcheck update: no history of renumbered photos raises a false alarm" {

@@ -248,16 +248,62 @@ rotate()
 	touch -d 2010-01-01 p/1
 	for _ in 1 2; do
 		run -1 --separate-stderr update
-		assert_equal "$(sort <<<"$output")" $'FAILED\tp/6\nFAILED\tp/7'
+		assert_equal "$output" $'FAILED\tp/7'
 		run -1 ckcheck scrub -q S
 		run -1 ckcheck status S
-		assert_equal "$(grep ^waiting <<<"$output" | cut -f 2)" "$(printf 'p/%s\n' {1..5})"
+		assert_equal "$(grep ^waiting <<<"$output" | cut -f 2)" "$(printf 'p/%s\n' {1..6})"
 	done
 	cmp S before
 	update --accept p/7
 	ckcheck audit -q S p
 	run -0 ckcheck status S
 	[[ $output != *waiting* ]]
+}
+
+@test "ckcheck update: a failure does not spread in further rotations" {
+	cp S before
+	tamper p/3
+	run -1 update
+	for _ in 1 2 3 4; do
+		rotate 1 3
+		run -1 --separate-stderr update
+		assert_equal "$output" $'FAILED\tp/3'
+		assert_stderr_has 'renamed to names that had failed: p/3;'
+	done
+	cmp S before
+	update --accept p/3
+	ckcheck audit -q S p
+}
+
+@test "ckcheck update: accepting a FAILED name does not accept a damaged file that has taken it" {
+	touch p/6
+	update
+	cp -p p/6 good
+	tamper p/7
+	run -1 update
+	rotate 1 7
+	tamper p/7
+	run -1 update
+	run -1 update --accept p/6
+	run -1 --separate-stderr update --accept p/7
+	assert_equal "$output" $'FAILED\tp/7'
+	assert_equal "$(grep ' p/7$' S)" "$(sha256sum <good | sed 's,-$,p/7,')"
+	update --accept p/7
+}
+
+@test "ckcheck update: a damaged file fails under its new name if its old name is restored" {
+	tamper p/1
+	run -1 update
+	mv p/1 p/bad
+	cp -p backup/1 p/1
+	for _ in 1 2; do
+		run -1 --separate-stderr update
+		assert_equal "$output" $'FAILED\tp/bad'
+		assert_stderr_has 'delete it and run the update with --delete --accept PATH'
+	done
+	rm p/bad
+	update --accept p/bad
+	ckcheck audit -q S p
 }
 
 @test "ckcheck update: a second FAILED file in a waiting chain keeps its checksum" {

@@ -8,10 +8,11 @@ KIND selects the histories:
 - moves: single renames, links and edits of four files, around a damaged file;
 - snapshots: backups whose unchanged files are hard links to those of the previous backup;
 - rotations: numbered dumps and logs, of which the oldest is overwritten;
+- chains: such rotations, which go on for many nights while the oldest name is FAILED;
 - photos: an album that is renumbered, either directly or by a copy of a renumbered source.
 
-The classes Moves and Routine state what is required. The exit status is 1 after a contradiction,
-whose history is printed, and 77 without birth times.
+The classes Moves, Routine and Chains state what is required. The exit status is 1 after a
+contradiction, whose history is printed, and 77 without birth times.
 """
 
 import hashlib
@@ -95,7 +96,8 @@ class Moves(History):
 
     A checksum is "owed" from the moment at which ckcheck has reported its name as FAILED, has left
     its file unrecorded, or has overwritten that file in a restore. The debt ends when an intact
-    file is listed with the checksum again. The model requires that:
+    file is listed with the checksum again, or an edit of a file that has only waited is recorded.
+    The model requires that:
 
     - the manifest has every checksum that is owed, and that of every damaged file;
     - an update exits with status 0 if and only if the manifest describes the tree;
@@ -107,6 +109,7 @@ class Moves(History):
         super().__init__(seed)
         self.files = {}  # by name
         self.owed = set()
+        self.reported = set()  # the checksums of the names that have been reported as FAILED
         self.is_uniform = seed % 2 == 0  # the first files have the same size and mtime
 
     # --- The steps. Each gets an existing name, and another name that may exist.
@@ -177,6 +180,8 @@ class Moves(History):
             elif file.recorded and is_damaged and os.stat(name).st_nlink == 1:
                 require(False, f"the damage of {name} was recorded")
             require(not file.has_failed or tree[name] not in intact, f"{name} was released")
+            if file.is_edited and tree[name] in intact and file.recorded not in self.reported:
+                self.owed.discard(file.recorded)
         for lost in self.owed - set(manifest.values()):
             raise Contradiction(f"the checksum {lost} was discarded")
         self.owed -= intact
@@ -193,6 +198,7 @@ class Moves(History):
         for row in result.stdout.splitlines():
             if row.startswith("FAILED\t"):
                 self.owed.add(manifest[row.split("\t")[1]])
+                self.reported.add(manifest[row.split("\t")[1]])
 
     def step(self, action, name, other=None):
         self.log.append(f"{action.__name__} {name} {other or ''}")
@@ -286,17 +292,19 @@ class Routine(History):
                 (self.write if in_place else self.replace)(copy, original.read_bytes(), mtime_ns)
 
     def damage(self):
-        """Change a recorded file, but not its size or mtime."""
         manifest, tree = read_manifest(), read_tree()
         recorded = [name for name in tree if manifest.get(name) == tree[name]]
         names = [name for name in recorded if name != "p/stays" and not name.startswith("p/log")]
-        if not names:
-            return
-        name = self.random.choice(names)
+        if names:
+            self.damage_file(self.random.choice(names))
+
+    def damage_file(self, name):
+        """Change a file, but not its size or mtime."""
+        good = checksum(Path(name).read_bytes())
         data = Path(name).read_bytes()[:-8] + self.random.randbytes(8)
         self.log.append(f"damage {name}")
         self.write(name, data, os.stat(name).st_mtime_ns)
-        self.originals[checksum(data)] = tree[name]
+        self.originals[checksum(data)] = good
         self.suspects.add(data[:ID_BYTES])
 
     def check_spread(self, reported, before, after, tree):
@@ -466,6 +474,38 @@ class Rotations(Routine):
         self.write("p/log.0", identity + self.random.randbytes(10))
 
 
+class Chains(Rotations):
+    """Nightly rotations over a FAILED name. Besides Routine's rules, the model requires that:
+
+    - no other name fails, however many nights pass;
+    - accepting that name records the whole chain, unless a damaged file has moved there.
+    """
+
+    def run(self):
+        prefix = self.random.choice(["p/dump", "p/log"])
+        last = f"{prefix}.{self.LENGTH - 1}"
+        self.create("p/stays")
+        self.set_up()
+        self.ckcheck("update", "-q", "-amd5", "S", "p")
+        self.damage_file(last)
+        self.scrub()
+        nights = self.random.randint(1, 2 * self.LENGTH)
+        for _ in range(nights):
+            if prefix == "p/log":
+                self.append_to_log()
+            self.log.append(f"rotate {prefix}")
+            self.rotate(prefix)
+            require(self.update() == {last}, "the failure has spread")
+            if self.random.random() < 0.3:
+                require(not names_with(self.ckcheck("scrub", "S"), "FAILED") - {last}, "scrub")
+        if read_tree()[last] in read_manifest().values() and self.random.random() < 0.5:
+            self.damage_file(last)
+            require(self.update(f"--accept={last}") == {last}, "another name has failed")
+            self.answer({last})
+        else:
+            require(not self.update(f"--accept={last}"), "the chain was not recorded")
+
+
 class Photos(Routine):
     def set_up(self):
         # The owner edits the album either in the tree, or in a source that is copied to the tree.
@@ -531,7 +571,7 @@ class Photos(Routine):
             self.replace(name, Path(name).read_bytes(), os.stat(name).st_mtime_ns)
 
 
-KINDS = {"moves": Moves, "snapshots": Snapshots, "rotations": Rotations, "photos": Photos}
+KINDS = {kind.__name__.lower(): kind for kind in (Moves, Snapshots, Rotations, Chains, Photos)}
 
 
 def main():

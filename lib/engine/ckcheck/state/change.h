@@ -34,7 +34,9 @@ enum copy_mark {
 	MARK_REPLACED = 4, /* with either of those: a new or unknown inode */
 	MARK_TIED = 8, /* the same contents, written in the same clock tick as the manifest */
 	MARK_NEW = 16, /* not listed before this update, and therefore not counted */
-	MARK_WAITING = 32 /* the last update could not record its rename; no evidence of a copy */
+	/* These two describe a chain of renames, and are no evidence of a copy. */
+	MARK_WAITING = 32, /* the last update could not record its rename */
+	MARK_BLOCKING = 64 /* it has failed, and other entries wait for its name */
 };
 
 struct copy_counts {

@@ -100,7 +100,7 @@ struct update {
 	uint64_t relisted; /* files whose lines were taken from `former` */
 	struct failure_sample originals_skipped; /* NAME.damaged files */
 	struct failure_sample missing, failed[CHANGE_COUNT];
-	struct failure_sample blocking; /* failed names to which an intact file was renamed */
+	struct failure_sample blocking; /* failed names to which another file was renamed */
 	struct failure_sample removed; /* missing files that had failed; not in `missing` */
 	uint64_t unreadable, unstable;
 	bool was_renewing; /* the previous update did not finish its recovery sets */
