@@ -182,6 +182,37 @@ counts()
 	wait_until 60 counts 1 2 2
 }
 
+# bats test_tags=slow
+@test "hbmon: the votes of two monitors count after they have exchanged their addresses" {
+	local options=(--observers "${address[1]},${address[2]},${address[3]}" --detect 500ms)
+	local i sender
+
+	for i in 1 2 3; do
+		start "$i" "m$i" "${options[@]}"
+	done
+	# Only monitor 1 hears the sender, so it cannot adopt the verdict of another.
+	hbmon send -n web --interval 100ms "${address[1]}" 3>&- 4>&- &
+	sender=$!
+	pids+=("$sender")
+	wait_until 30 shows 1 web up
+	kill -STOP "$sender"
+	wait_until 30 shows 1 web down
+	kill -CONT "$sender"
+	wait_until 30 shows 1 web up
+
+	stop 2
+	stop 3
+	mv state2 moved
+	mv state3 state2
+	mv moved state3
+	start 2 m3 "${options[@]}"
+	start 3 m2 "${options[@]}"
+	wait_until 30 shows 1 web up
+	kill -STOP "$sender"
+	wait_until 30 shows 1 web down
+	kill -CONT "$sender"
+}
+
 # --- Twenty replacements.
 
 # report JOB COMMAND: run the job, and report it to the monitors.
