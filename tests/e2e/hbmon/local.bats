@@ -76,6 +76,8 @@ watch_as()
 	wait_until 60 has web up heard
 	assert_equal "$(as 0 /run/hbmon.bin set -l "$monitor" web degraded=on)" web
 	assert_equal "$(as 1001 /run/hbmon.bin status -l "$monitor" | cut -f 1)" web
+	as 0 chmod 700 /run/home1002
+	as 1001 env HOME=/run/home1002 /run/hbmon.bin status -l "$monitor" # as after sudo -E
 	run -77 as 1002 /run/hbmon.bin status -l "$monitor"
 	kill -KILL "${pids[1]}"
 	wait "${pids[1]}" || :
