@@ -122,6 +122,15 @@ stop_monitor()
 	wait_until 60 has other unknown forgotten
 }
 
+@test "hbmon: a failure to start is reported for a sender that has just been forgotten" {
+	watch
+	run -3 hbmon send -n web "$monitor" -- sh -c 'until [ -s events ]; do sleep 0.01; done; exit 3'
+	wait_until 60 has web down exit:3
+	hbmon forget -l "$monitor" web
+	run -127 hbmon send -n web "$monitor" -- ./missing
+	wait_until 20 has web down exit:127
+}
+
 @test "hbmon: expire in the section of a declared sender is an error" {
 	printf '%s\n' '[sender web]' 'group = a' 'expire = 1h' >conf
 	run_tool hbmon watch --config conf --check-config
