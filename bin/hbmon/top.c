@@ -13,7 +13,6 @@
 #include <unistd.h>
 
 #include "base/array.h"
-#include "base/printable.h"
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/num.h"

@@ -10,7 +10,6 @@
 #include "base/err.h"
 #include "codec/protocol/heartbeat.h"
 #include "os/key_file.h"
-#include "os/key_file.h"
 
 /* The remedy for a monitor that needs a key. */
 #define KEY_FILES_CREATE_HINT \

@@ -61,8 +61,8 @@ void duplicates_add_answer(struct duplicates *d, struct sender *s, const struct 
 void duplicates_add_leave(struct duplicates *d, struct sender *s, uint64_t incarnation);
 
 /*
- * Drop the record of the process that s is about to track, if it has one. If the name has
- * duplicates, record the process that s has tracked until now.
+ * Drop the record of the process that s is about to track, if it has one. If that process is a
+ * confirmed duplicate, record the process that s has tracked until now in its place.
  */
 void duplicates_exchange(struct duplicates *d, struct sender *s, uint64_t incarnation);
 
