@@ -279,6 +279,35 @@ static void test_kv_auth__a_full_table_still_allows_revoking_and_deleting(void *
 	kvs_release(&s);
 }
 
+static void test_kv_auth__previous_values_need_the_permission_to_read(void **state)
+{
+	const struct kv_op writes[] = {
+		{ .type = KV_OP_PUT, .put = { .key = SPAN_LITERAL("b"), .wants_prev = true } },
+		{ .type = KV_OP_DELETE,
+		  .del = { .keys.key = SPAN_LITERAL("b"), .wants_prev = true } },
+		{ .type = KV_OP_DELETE,
+		  .del = { .keys = { SPAN_LITERAL("a"), SPAN_LITERAL("c") }, .wants_prev = true } },
+	};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_COUNT(writes); i++) {
+		struct kv_op op = writes[i];
+		struct kv_entry entry = { .type = KV_ENTRY_WRITE,
+					  .caller = caller_u,
+					  .program = { .ops = &op, .op_count = 1 } };
+		struct kvs s = open_auth();
+		struct kv_denial denial;
+
+		grant(&s, "a", "c", KV_ACCESS_WRITE);
+		grant(&s, "a", "b", KV_ACCESS_READ); /* only a part of the range */
+		assert_false(kv_auth_may_entry(s.kv, &entry, &denial));
+		assert_int_equal(denial.access, KV_ACCESS_READ);
+		grant(&s, "b", "c", KV_ACCESS_READ);
+		assert_true(kv_auth_may_entry(s.kv, &entry, &denial));
+		kvs_release(&s);
+	}
+}
+
 static void test_kv_auth__every_lease_of_a_transaction_is_checked(void **state)
 {
 	struct kv_op ops[] = { kvs_txn_op(0, 2, 0), kvs_put_op("a1", ""), kvs_put_op("a2", "") };
