@@ -32,6 +32,30 @@ save()
 	assert_stderr_has 'saved has mode 644'
 }
 
+# bats test_tags=slow,ci
+@test "paxosctl snapshot: a truncated download fails, and does not replace the backup" {
+	local proxy fault
+
+	start --data old
+	head -c 1000000 /dev/urandom | paxosctl put large
+	python3 "$HOLDFAST_SOURCE/tests/lib/servers/truncating_proxy.py" "$HOLDFAST_STORE" \
+		>url 3>&- &
+	echo "$!" >>pids
+	wait_until 60 test -s url
+	proxy=$(cat url)
+	echo none >fault
+	HOLDFAST_STORE=$proxy paxosctl snapshot saved
+	paxosctl restore saved restored
+	cp saved before
+	for fault in empty last-line mid-line error disconnect; do
+		echo "$fault" | tee fault
+		HOLDFAST_STORE=$proxy run -69 --separate-stderr paxosctl snapshot saved
+		assert_output_is ''
+		[ -n "$stderr" ]
+		cmp before saved
+	done
+}
+
 @test "paxosctl restore: a new cluster has the keys, higher revisions, and the leases" {
 	save
 	run -0 --separate-stderr paxosctl restore saved new/
