@@ -39,7 +39,10 @@ int file_mkdir_stage(const struct file_copy *top, const struct file_changes *all
  */
 int file_mkdir_open_holder(int dir_fd, const char *staged) __attribute__((warn_unused_result));
 
-/* Rename the new directory to `target`. Return 0, -ENOENT if it is gone, or a negative errno. */
+/*
+ * Rename the new directory to `target`, and sync the holder, but not dir_fd. Return 0, -ENOENT if
+ * the new directory is gone, or a negative errno.
+ */
 int file_mkdir_install(int dir_fd, const char *staged, const char *target)
 	__attribute__((warn_unused_result));
 
