@@ -732,6 +732,7 @@ is_preparing()
 	tpc-coord run --log log --id move plan 3>&- 4>&- &
 	wait_until 20 is_preparing
 	kill -KILL "$!"
+	assert_job_status "$!" 137
 	run_tool tpc-coord recover --log log
 	assert_status 0
 	assert_output_is $'move\taborted\t-'

@@ -67,6 +67,7 @@ plan()
 	pg "rollback prepared '$id'"
 	pg "begin; prepare transaction '$id'"
 	kill -KILL "$!"
+	assert_job_status "$!" 137 # until it has exited, it holds the lock on its log
 	echo >go
 	run_tool tpc-coord recover --log log
 	assert_status 75
