@@ -125,6 +125,30 @@ crash_soon()
 	[ ! -e overlap ]
 }
 
+# bats test_tags=slow
+@test "tpc-coord: no rollback overlaps a prepare that cannot be terminated, as under sudo" {
+	local without_kill=(setpriv --bounding-set=-kill --inh-caps=-kill)
+
+	needs_root
+	"${without_kill[@]}" setpriv --reuid=65533 true || skip_denied capabilities
+	mkfifo gate
+	exec 8<>gate
+	echo "exec setpriv --reuid=65533 sh -c 'echo started; read -r line' <gate >started 8>&-" \
+		>on-ship-prepare
+	echo 'until [ -s started ]; do timeout 0.02 tail -f /dev/null; done; exit 1' >on-pay-prepare
+	printf '%s\n' 'pay exec:./hook' ' send' >>plan
+	"${without_kill[@]}" tpc-coord run --log log -t 1m plan >out 2>&1 3>&- 4>&- 8>&- &
+	coordinator=$!
+	wait_until 60 grep -q 'cannot terminate' out
+	kill -KILL "$coordinator" || :
+	wait "$coordinator" || :
+	run -75 tpc-coord recover --log log -t 0.2
+	[ ! -e seen/ship.rollback ]
+	echo >&8
+	tpc-coord recover --log log -t 1m
+	[ -e seen/ship.rollback ]
+}
+
 @test "tpc-coord: a daemon that a hook leaves behind neither blocks recovery nor is killed" {
 	printf '%s\n' "setsid -f bash -c '$WAIT' >/dev/null" >on-ship-rollback
 	printf '%s\n' "setsid -f bash -c 'touch started; $WAIT; touch survived' >/dev/null" \

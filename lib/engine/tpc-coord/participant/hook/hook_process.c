@@ -134,6 +134,8 @@ static int spawn(struct hook_process *p, struct err *err)
 
 	if (r < 0)
 		return r;
+	/* The next call for a branch must not overlap a process that may not be signaled. */
+	config.awaits_survivors = p->config.call != NULL || p->config.batch_count > 0;
 	if (p->config.input.len > 0) {
 		r = hook_data_open_input(p->config.input);
 		if (r < 0)
