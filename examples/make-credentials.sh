@@ -56,12 +56,22 @@ issue() {
 names=
 for host; do
 	case $host in
+	'' | -* | *[!A-Za-z0-9.:*_-]*)
+		echo "${0##*/}: '$host' is not an address or a DNS name" >&2
+		echo "usage: ${0##*/} HOST..." >&2
+		exit 64
+		;;
 	*:*) names=$names,IP:$host ;;
 	*[!0-9.]*) names=$names,DNS:$host ;;
 	*) names=$names,IP:$host ;;
 	esac
 done
 
+if [ -s ca.key ] && [ ! -e ca.pem ]; then
+	echo "${0##*/}: cannot use ca.key: ca.pem is missing" >&2
+	echo "hint: copy ca.pem from a member; to start a new CA, move ca.key aside" >&2
+	exit 1
+fi
 # Each CA has its own name, so that a host can trust the old one and the new one during a rotation.
 [ -e ca.pem ] || create "holdfast-ca-$(date +%s)" ca.key ca.pem -days 3650
 end=$(openssl x509 -in ca.pem -noout -enddate)

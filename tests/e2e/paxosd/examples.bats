@@ -93,6 +93,19 @@ assert_no_temporary_files()
 	paxosctl put -t 1m -s "https://$net.1:2379" --tls-ca ca.pem --tls-cert root.pem color red
 }
 
+@test "examples: make-credentials.sh replaces nothing after a mistake" {
+	needs_program openssl
+	"$examples/make-credentials.sh" db1
+	cat ca.key member.pem >kept
+	for host in --help 'db1 db2' ''; do
+		run -64 "$examples/make-credentials.sh" db1 "$host"
+	done
+	rm ca.pem
+	run -1 "$examples/make-credentials.sh" db1
+	assert_output_has 'ca.pem is missing'
+	cat ca.key member.pem | cmp - kept
+}
+
 @test "examples: replace-member.sh gives the new member the old data" {
 	launch_three --protocol raft
 	wait_until 120 paxosctl put before 1
