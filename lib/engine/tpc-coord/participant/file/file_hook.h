@@ -40,8 +40,8 @@ struct file_hook {
 
 /*
  * Prepare the changes in an untrusted bundle (core/txn/file_bundle.h). Return TXN_DONE,
- * TXN_READ_ONLY, or TXN_REFUSED with the reason in err. TXN_UNKNOWN means that the state of the
- * branch could not be read.
+ * TXN_READ_ONLY, or TXN_REFUSED with the reason in err. TXN_UNKNOWN is a failure after which the
+ * changes of an earlier call are still prepared, so that a rollback is needed.
  */
 enum txn_answer file_hook_prepare(const struct file_hook *hook, struct span bundle,
 				  struct err *err);

@@ -10,6 +10,7 @@
  *	DIR/.tpc/ID+renamed	that list after the commit has renamed all files
  *	DIR/.tpc/.name		a link that distinguishes DIR from another directory at the
  *				same path, such as an empty mount point
+ *	DIR/.tpc/.guard		locked while the lock of a file is created or replaced
  *	DIR/.tpc/.mixed-ID	a link that records that the commit found changes missing
  *	DIR/.tpc/.view-ID	a copy of the tree for validation commands (file_validate.h)
  *	DIR/.tpc/.calls		the state of `tpc-coord file-hook` (file_hook.h)
@@ -80,8 +81,8 @@ struct file_commit {
 };
 
 /*
- * Commit a batch of branches, syncing each changed directory only once. The caller sets id,
- * directory and is_first. Files are replaced one by one, so a reader can see a partial commit. The
+ * Commit a batch of branches, syncing each changed directory only once. The caller sets the fields
+ * before `answer`. Files are replaced one by one, so a reader can see a partial commit. The
  * result of each branch is stored in its `answer`, with the reason in `err`:
  * - TXN_DONE on success, or if a later attempt finds the branch already committed;
  * - TXN_HEURISTIC_MIXED if a staged file is missing, unless an earlier attempt installed it;
