@@ -72,6 +72,11 @@ static void start_waiting(struct hook *h);
 /* The answer of a hook that does not implement an optional verb. */
 #define UNSUPPORTED SPAN_LITERAL("unsupported")
 
+static bool is_second_phase(const struct participant_call *call)
+{
+	return call->verb == TXN_COMMIT || call->verb == TXN_ROLLBACK;
+}
+
 static const char *batch_verb_name(enum txn_verb verb)
 {
 	return verb == TXN_COMMIT ? "commit-many" : "rollback-many";
@@ -117,7 +122,7 @@ static void free_waiting(struct invocation *invocation)
 	}
 }
 
-static void free_call(struct invocation *invocation)
+static void free_invocation(struct invocation *invocation)
 {
 	LIST_UNLINK(invocation);
 	hook_process_free(invocation->process);
@@ -224,7 +229,7 @@ static void on_end(void *arg, const struct child_result *result)
 	} else if (buf_error(&invocation->output) == 0) {
 		forward_output(invocation); /* it may explain the failure */
 	}
-	free_call(invocation);
+	free_invocation(invocation);
 	h->running_count--;
 	/* A rollback that has interrupted this prepare runs before the queued calls. */
 	if (pending_rollback != NULL)
@@ -235,7 +240,7 @@ static void on_end(void *arg, const struct child_result *result)
 	call->on_answer(call->arg, answer, why.text);
 }
 
-static struct invocation *add_call(struct hook *h)
+static struct invocation *add_invocation(struct hook *h)
 {
 	struct invocation *invocation = mem_zalloc(1, sizeof(*invocation));
 
@@ -266,7 +271,7 @@ static void on_failure(void *arg, const char *why)
 	const struct participant_call *call = invocation->call;
 	struct hook *h = invocation->owner;
 
-	free_call(invocation);
+	free_invocation(invocation);
 	h->running_count--;
 	loop_timer_set(h->start_timer, loop_now_ms(h->host->loop));
 	call->on_answer(call->arg, call->verb == TXN_PREPARE ? TXN_REFUSED : TXN_UNKNOWN, why);
@@ -308,7 +313,7 @@ static void on_status(void *arg, const struct child_result *result)
 
 	/* Remember that the hook lacks the optional verb, so that it is not asked again. */
 	h->has_no_status = h->has_no_status || (has_succeeded && span_equal(word, UNSUPPORTED));
-	free_call(invocation);
+	free_invocation(invocation);
 	h->running_count--;
 	if (!is_committed && !is_aborted) {
 		launch(h, call, deadline_ms, /* asks_status */ false);
@@ -325,16 +330,16 @@ static void on_status(void *arg, const struct child_result *result)
 /* Start a call. Before repeating a commit or rollback, ask the hook whether it has finished. */
 static void start_call(struct hook *h, const struct participant_call *call, uint64_t deadline_ms)
 {
-	launch(h, call, deadline_ms,
-	       call->attempt > 1 && (call->verb == TXN_COMMIT || call->verb == TXN_ROLLBACK) &&
-		       !h->has_no_status);
+	bool asks_status = call->attempt > 1 && is_second_phase(call) && !h->has_no_status;
+
+	launch(h, call, deadline_ms, asks_status);
 }
 
 /* Run the program for a call, or with asks_status run `status` for the call's branch instead. */
 static void launch(struct hook *h, const struct participant_call *call, uint64_t deadline_ms,
 		   bool asks_status)
 {
-	struct invocation *invocation = add_call(h);
+	struct invocation *invocation = add_invocation(h);
 	uint64_t now_ms = loop_now_ms(h->host->loop);
 	bool is_prepare = call->verb == TXN_PREPARE;
 	struct hook_process_config config = {
@@ -363,11 +368,6 @@ static void launch(struct hook *h, const struct participant_call *call, uint64_t
  * its work. Queued commits and rollbacks are therefore batched (commit-many, rollback-many) if the
  * hook supports it. Branches that a batch does not confirm are retried individually.
  */
-
-static bool is_second_phase(const struct participant_call *call)
-{
-	return call->verb == TXN_COMMIT || call->verb == TXN_ROLLBACK;
-}
 
 static void append(struct hook *h, struct invocation *invocation)
 {
@@ -453,8 +453,8 @@ static void on_batch_end(void *arg, const struct child_result *result)
 			confirmed_count++;
 	/* A hook that succeeds but confirms nothing is taken to lack the batch verbs. */
 	h->has_no_batch = h->has_no_batch || (result->code == 0 && confirmed_count == 0);
-	invocation->batch = NULL; /* so that free_call leaves the calls for the loop below */
-	free_call(invocation);
+	invocation->batch = NULL; /* keep the calls for the loop below */
+	free_invocation(invocation);
 	h->running_count--;
 	for (; batch != NULL; batch = next) {
 		const struct participant_call *call = batch->call;
@@ -493,7 +493,7 @@ static size_t count_batchable(const struct hook *h)
  */
 static void start_batch(struct hook *h, size_t count)
 {
-	struct invocation *invocation = add_call(h), **batch_end = &invocation->batch;
+	struct invocation *invocation = add_invocation(h), **batch_end = &invocation->batch;
 	const char *ids[BATCH_MAX];
 	struct hook_process_config config = { .verb = batch_verb_name(h->waiting->call->verb),
 					      .batch_ids = ids,
@@ -620,13 +620,13 @@ static void on_list_end(void *arg, const struct child_result *result)
 	if ((result->code == EXIT_UNAVAILABLE || result->code == EXIT_RETRY) &&
 	    list->on_outage != NULL)
 		list->on_outage(list->arg);
-	free_call(invocation);
+	free_invocation(invocation);
 	list->on_end(list->arg, answer, why.text);
 }
 
 void hook_list(void *participant, const struct participant_list *list)
 {
-	struct invocation *invocation = add_call(participant);
+	struct invocation *invocation = add_invocation(participant);
 	struct hook_process_config config = { .verb = "list",
 					      .deadline_ms = list->deadline_ms,
 					      .callbacks.on_end = on_list_end };
@@ -634,7 +634,7 @@ void hook_list(void *participant, const struct participant_list *list)
 
 	invocation->list = list;
 	if (!spawn(invocation, &config, &err)) {
-		free_call(invocation);
+		free_invocation(invocation);
 		list->on_end(list->arg, TXN_UNKNOWN, err.text);
 	}
 }
@@ -644,7 +644,7 @@ void hook_release(void *participant)
 	struct hook *h = participant;
 
 	while (h->calls != NULL)
-		free_call(h->calls);
+		free_invocation(h->calls);
 	free_waiting(h->waiting);
 	loop_timer_free(h->start_timer);
 	arena_release(&h->arena);
