@@ -103,6 +103,23 @@ int socket_accept(int listening, struct address *from_out)
 	return fd;
 }
 
+/*
+ * If nothing listens on a local port in the ephemeral range, the kernel may pick that port as the
+ * source, and TCP then connects the socket to itself. Unlike getpeername, SO_PEERNAME also works
+ * during the handshake.
+ */
+static bool is_own_peer(int fd)
+{
+	struct address own, peer;
+	socklen_t size;
+
+	if (!socket_own_address(fd, &own))
+		return false;
+	size = peer.size = own.size;
+	return getsockopt(fd, SOL_SOCKET, SO_PEERNAME, peer.bytes, &size) == 0 &&
+	       address_equal(&own, &peer);
+}
+
 int socket_connect(const struct address *address)
 {
 	int fd = socket(address_sockaddr(address)->sa_family,
@@ -117,6 +134,14 @@ int socket_connect(const struct address *address)
 		r = -errno;
 		fd_release(fd);
 		return r;
+	}
+	if (is_own_peer(fd)) {
+		/* Reset the connection, because TIME_WAIT could keep the server from its port. */
+		const struct linger reset = { .l_onoff = 1, .l_linger = 0 };
+
+		(void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
+		fd_release(fd);
+		return -ECONNREFUSED;
 	}
 	return fd;
 }

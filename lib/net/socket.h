@@ -36,7 +36,7 @@ int socket_accept(int listening, struct address *from_out);
 
 /*
  * Start connecting. Return a descriptor or a negative errno. When the descriptor becomes writable,
- * socket_error returns the outcome.
+ * socket_error returns the outcome. A connection of the socket to itself yields -ECONNREFUSED.
  */
 int socket_connect(const struct address *address);
 

@@ -179,6 +179,17 @@ last_request()
 	assert_output_has '1 of 2 addresses failed: 192.0.2.1:80: connection refused'
 }
 
+@test "hbmon: a closed port is not live if the kernel picks it as the source port" {
+	local ports=/proc/sys/net/ipv4/ip_local_port_range
+
+	needs_program ip
+	unshare -n sh -c "echo 40000 40000 >$ports" 2>/dev/null || skip_denied namespaces
+	# The second check needs the same port, so the first must not leave it in TIME_WAIT.
+	run -2 unshare -n sh -c "ip link set lo up && echo 40000 40000 >$ports &&
+		! hbmon probe --once tcp://127.0.0.1:40000 && hbmon probe --once tcp://0.0.0.0:40000"
+	[[ ${lines[0]} == *'connection refused'* && ${lines[1]} == *'connection refused'* ]]
+}
+
 @test "hbmon probe: SIGHUP terminates the running check" {
 	local prober code=0
 
