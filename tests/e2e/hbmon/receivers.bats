@@ -406,6 +406,15 @@ backup()
 	[[ $output == *'***' ]]
 }
 
+@test "hbmon: an error hides the password of a proxy that repeats it" {
+	start_server
+	echo '407 bad s3cret-word in Basic bWU6czNjcmV0LXdvcmQ=' >"$port.response"
+	configure '[receiver r]' 'type = webhook' 'url = http://hooks.invalid/' \
+		"proxy = http://me:s3cret-word@127.0.0.1:$port"
+	run_tool hbmon test-alert --config conf
+	assert_output_has 'HTTP status 407: bad *** in Basic ***'
+}
+
 @test "hbmon: a world-readable configuration with a secret causes a warning" {
 	local lines
 

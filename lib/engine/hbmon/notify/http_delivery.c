@@ -196,6 +196,15 @@ static int configure(struct http_delivery *d, const struct config_section *secti
 
 /* --- Error messages. */
 
+/* Hide the USER:PASSWORD of url, if any, which ends at the "@" before the host. */
+static void hide_user(struct secret_mask *mask, struct url url)
+{
+	if (url.user.data != NULL)
+		secret_mask_add_user(
+			mask,
+			span_of(url.user.data, (size_t)(url.authority.data - url.user.data) - 1));
+}
+
 /* Append the start of the server's text as one line, without the parts that may be secrets. */
 static void add_redacted(struct buf *out, const struct request *r, struct span text)
 {
@@ -203,11 +212,9 @@ static void add_redacted(struct buf *out, const struct request *r, struct span t
 	struct url url = url_split(span_str(r->url));
 	struct secret_mask *mask = secret_mask_new(text, wording_head(text, RESPONSE_BYTES).len);
 
-	/* Hide USER:PASSWORD, which ends at the "@" before the host. */
-	if (url.user.data != NULL)
-		secret_mask_add_user(
-			mask,
-			span_of(url.user.data, (size_t)(url.authority.data - url.user.data) - 1));
+	hide_user(mask, url);
+	if (d->proxy != NULL)
+		hide_user(mask, url_split(span_str(d->proxy)));
 	/* Hide everything from the path to the end of the URL, and the value of each header. */
 	secret_mask_add_words(mask, span_str(url.path.data));
 	for (size_t i = 0; i < d->headers.count; i++)
