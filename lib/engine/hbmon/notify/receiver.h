@@ -34,7 +34,7 @@ struct receiver_route {
 	 * interval, even if they are acknowledged.
 	 */
 	uint64_t refresh_ms;
-	uint64_t timeout_ms; /* of one attempt */
+	uint64_t timeout_ms; /* of one command or request */
 };
 
 /* What receivers run on. Both must outlive all receivers. */
@@ -83,7 +83,8 @@ typedef void receiver_done_fn(void *arg, const struct err *error, bool is_reject
 
 /*
  * Start an attempt. n is not needed after the call. on_done is called once, from the loop, within
- * about timeout_ms. Several attempts may run concurrently.
+ * about timeout_ms for each request; a recovery at Alertmanager takes several. Attempts may run
+ * concurrently.
  */
 void receiver_send(struct receiver *r, const struct notification *n, receiver_done_fn *on_done,
 		   void *arg);
