@@ -418,7 +418,10 @@ void wording_add_text(struct buf *out, const struct notification *n)
 	for (; shown < n->incident_count && shown < LISTED_MAX; shown++) {
 		buf_reset(&entry);
 		/* Describe a few incidents in full, and many with one line each. */
-		(is_detailed ? add_details : add_line)(&entry, n, &sorted[shown]);
+		if (is_detailed)
+			add_details(&entry, n, &sorted[shown]);
+		else
+			add_line(&entry, n, &sorted[shown]);
 		/* Always show the first incident, and the others only if the footer still fits. */
 		if (shown > 0 && text.size + entry.size > WORDING_TEXT_BYTES - FOOTER_BYTES)
 			break;
