@@ -275,6 +275,20 @@ rotate()
 	ckcheck audit -q S p
 }
 
+@test "ckcheck update: a damaged newest file does not fail each name that it passes through" {
+	touch p/1
+	update
+	tamper p/1
+	run -1 update
+	for number in 2 3 4 4; do
+		rotate 1 4
+		run -1 --separate-stderr update --max-changes 100%
+		assert_equal "$(sort <<<"$output")" $'FAILED\tp/1\nFAILED\tp/'"$number"
+	done
+	update --accept p/1 --accept p/4
+	ckcheck audit -q S p
+}
+
 @test "ckcheck update: accepting a FAILED name does not accept a damaged file that has taken it" {
 	touch p/6
 	update

@@ -8,7 +8,7 @@ KIND selects the histories:
 - moves: single renames, links and edits of four files, around a damaged file;
 - snapshots: backups whose unchanged files are hard links to those of the previous backup;
 - rotations: numbered dumps and logs, of which the oldest is overwritten;
-- chains: such rotations, which go on for many nights while the oldest name is FAILED;
+- chains: such rotations, which go on for many nights while one name is FAILED;
 - photos: an album that is renumbered, either directly or by a copy of a renumbered source.
 
 The classes Moves, Routine and Chains state what is required. The exit status is 1 after a
@@ -477,8 +477,8 @@ class Rotations(Routine):
 class Chains(Rotations):
     """Nightly rotations over a FAILED name. Besides Routine's rules, the model requires that:
 
-    - no other name fails, however many nights pass;
-    - accepting that name records the whole chain, unless a damaged file has moved there.
+    - only the name of the damaged file fails, and the newest name if the damage was found there;
+    - accepting them records the whole chain, unless a damaged file has moved to the oldest name.
     """
 
     def run(self):
@@ -487,23 +487,26 @@ class Chains(Rotations):
         self.create("p/stays")
         self.set_up()
         self.ckcheck("update", "-q", "-amd5", "S", "p")
-        self.damage_file(last)
+        start = self.random.choice([0, 2, self.LENGTH - 1, self.LENGTH - 1])
+        newest = {f"{prefix}.0"} if start == 0 else set()
+        self.damage_file(f"{prefix}.{start}")
         self.scrub()
-        nights = self.random.randint(1, 2 * self.LENGTH)
-        for _ in range(nights):
-            if prefix == "p/log":
+        for night in range(1, self.random.randint(1, 2 * self.LENGTH) + 1):
+            failed = newest | {f"{prefix}.{min(start + night, self.LENGTH - 1)}"}
+            self.failed |= failed
+            if prefix == "p/log" and not newest:
                 self.append_to_log()
             self.log.append(f"rotate {prefix}")
             self.rotate(prefix)
-            require(self.update() == {last}, "the failure has spread")
+            require(self.update() == failed, "the failure has spread")
             if self.random.random() < 0.3:
-                require(not names_with(self.ckcheck("scrub", "S"), "FAILED") - {last}, "scrub")
-        if read_tree()[last] in read_manifest().values() and self.random.random() < 0.5:
+                reported = names_with(self.ckcheck("scrub", "-q", "S"), "FAILED")
+                require(reported == failed, "a scrub has spread the failure")
+        is_listed = read_tree()[last] in read_manifest().values()
+        if failed == {last} and is_listed and self.random.random() < 0.5:
             self.damage_file(last)
             require(self.update(f"--accept={last}") == {last}, "another name has failed")
-            self.answer({last})
-        else:
-            require(not self.update(f"--accept={last}"), "the chain was not recorded")
+        self.answer(failed)
 
 
 class Photos(Routine):

@@ -34,9 +34,11 @@ enum copy_mark {
 	MARK_REPLACED = 4, /* with either of those: a new or unknown inode */
 	MARK_TIED = 8, /* the same contents, written in the same clock tick as the manifest */
 	MARK_NEW = 16, /* not listed before this update, and therefore not counted */
-	/* These two describe a chain of renames, and are no evidence of a copy. */
+	/* The following describe a chain of renames, and are no evidence of a copy. */
 	MARK_WAITING = 32, /* the last update could not record its rename */
-	MARK_BLOCKING = 64 /* it has failed, and other entries wait for its name */
+	MARK_BLOCKING = 64, /* it has failed, and keeps another file from taking its name */
+	MARK_CARRIED = 128, /* it is a copy of such an entry that follows the damaged file */
+	MARKS_OF_CHAIN = MARK_WAITING | MARK_BLOCKING | MARK_CARRIED
 };
 
 struct copy_counts {
