@@ -35,6 +35,16 @@ plan()
 	printf '\t%s;\n' "$@" >>plan
 }
 
+@test "tpc-coord: the deadline holds while MariaDB sends rows faster than they are read" {
+	needs_strace
+	table=information_schema.collations
+	plan "select repeat('x', 100) from $table a, $table b, $table c, $table d, $table e"
+	# The delay lets the server refill the socket before each read.
+	run_tool strace -f -o /dev/null -e trace=recvfrom -e inject=recvfrom:delay_exit=20000 \
+		timeout -s KILL 20 tpc-coord run --log log --timeout 2s plan
+	assert_status 124
+}
+
 @test "tpc-coord: DDL on MariaDB is explained, with its file and line" {
 	printf 'insert into safe values (1);\n\nalter table safe add note text;\n' >change.sql
 	echo "shop $my_address < change.sql" >plan
