@@ -336,6 +336,22 @@ commit_long_ago()
 	assert_output_has asking
 }
 
+@test "tpc-coord: resolve does not commit work that SQLite was never asked to commit" {
+	echo 'lite sqlite:db' >plan
+	start_serve --log log 2>serve.log
+	tpc-coord begin --log log -t 10m --id x plan
+	tpc-coord exec --log log x lite 'update account set balance = 0'
+	kill -KILL "$server"
+	wait "$server" || :
+	mv db away
+	run_tool tpc-coord resolve --log log --reason hope x commit
+	assert_status 1
+	assert_stderr_has 'lite was never asked to commit'
+	run_tool tpc-coord resolve --log log --reason lost x abort
+	assert_status 0
+	assert_output_has $'x\taborted'
+}
+
 @test "tpc-coord: resolve finishes a commit whose row in SQLite has expired" {
 	needs_strace
 	commit_long_ago
