@@ -274,6 +274,15 @@ has_open()
 	assert_status 0
 }
 
+@test "tpc-coord: a cursor WITH HOLD cannot write when its read-only branch ends" {
+	pg "create function spend() returns int language sql
+		as 'update account set balance = 0 returning 1'"
+	plan ledger "$pg_address" 'declare c cursor with hold for select spend()' no exec:./voter 2
+	run_plan
+	assert_status 1
+	gives pg 'select balance from account' 1000
+}
+
 @test "tpc-coord: NOTIFY is not treated as read-only" {
 	for work in 'NOTIFY paid' "select pg_notify('paid', '')"; do
 		plan ledger "$pg_address" "$work" yes exec:./voter 0
