@@ -409,6 +409,22 @@ count_ids()
 	wait_until 60 got ops 'firing mon1 degraded' 2
 }
 
+@test "hbmon: a failing canary is critical although the state disk is already full" {
+	mount -t tmpfs -o size=2m,mode=700 none mon1.state 2>/dev/null || skip_denied mounts
+	mounted=$PWD/mon1.state
+	printf '%s\n' 'canary = exec:test ! -e cut' '[job backup]' 'every = 1h' >>hbmon.conf
+	receiver ops
+	receiver pager 'severities = critical'
+	start mon1 --detect 300ms
+	cat /dev/zero >mon1.state/rest 2>/dev/null || :
+	for _ in {1..8}; do
+		run -1 hbmon run -n backup --to "$targets" --spool . -- sh -c 'seq 300; exit 1'
+	done
+	wait_until 60 got ops 'firing mon1 degraded'
+	touch cut
+	wait_until 60 got pager 'firing mon1 degraded'
+}
+
 # bats test_tags=slow
 @test "hbmon: a failure on a full state disk is resolved after a restart" {
 	local state=$PWD/mon1.state

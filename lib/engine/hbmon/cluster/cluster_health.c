@@ -363,10 +363,10 @@ static const char *describe_disk(struct cluster_health_faults faults)
  */
 static enum event_cause_kind main_cause(const char *disk, bool is_cut_off, bool has_reload_failed)
 {
+	if (is_cut_off)
+		return CAUSE_NO_RESPONSE; /* first, because it is the only critical fault */
 	if (disk[0] != '\0')
 		return CAUSE_START_FAILED;
-	if (is_cut_off)
-		return CAUSE_NO_RESPONSE;
 	return has_reload_failed ? CAUSE_MISCONFIGURED : CAUSE_PARTIAL; /* a hook has failed */
 }
 
