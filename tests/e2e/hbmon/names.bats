@@ -91,6 +91,21 @@ stop_monitor()
 	wait_until 60 is_healthy web
 }
 
+# bats test_tags=slow
+@test "hbmon: the warning about a duplicate ends after other events and a restart" {
+	mkdir state
+	watch --detect 300ms --flap-half-life 0s --state state
+	start_pair web
+	wait_until 60 has web up duplicate
+	hbmon set -l "$monitor" web maintenance=on
+	hbmon set -l "$monitor" web maintenance=off
+	wait_until 60 grep -q 'web.up.up.maintenance.*degraded' events
+	stop_monitor
+	kill -KILL "$older"
+	watch --detect 300ms --flap-half-life 0s --state state
+	wait_until 60 is_healthy web
+}
+
 @test "hbmon: undeclared senders expire, and stay forgotten after a restart" {
 	local name
 

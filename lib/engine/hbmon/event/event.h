@@ -73,7 +73,7 @@ struct event {
 	struct event_cause reason; /* why the state began; later events may have another cause */
 	uint64_t incident; /* number of the event that began the failure, or 0 */
 	uint64_t interval_us; /* the sender's heartbeat interval */
-	uint64_t warnings; /* for a degraded probe: the reported bits of enum probe_warning */
+	uint64_t warnings; /* while degraded: bits of enum probe_warning, or DUPLICATES_WARNING */
 	bool is_announced; /* this event is announced, so it triggers the hook */
 	bool announced_degraded;
 	bool has_hidden_failure; /* maintenance or flapping hides a failure or warning */

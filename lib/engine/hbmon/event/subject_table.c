@@ -210,6 +210,7 @@ static void carry_over(struct subject *s, struct event *e)
 	if (s->last != NULL)
 		last = subject_last_event(s);
 	e->reason = e->cause;
+	e->warnings = last.warnings; /* post_event clears them with the degraded condition */
 	e->since_ms = clock_wall_ms();
 	/* If the state continues, so do its start time and its incident. */
 	if (s->last != NULL && s->state == state && !has_restarted) {

@@ -128,7 +128,7 @@ bool subject_set_degraded(struct subject *s, bool is_degraded);
 /*
  * Set the degraded condition, with a cause and an explanation for the event's output field. Except
  * for CAUSE_DUPLICATE, the event is announced even if the subject is degraded already.
- * warnings is 0 except for a probe. Return false, and do nothing, unless the subject is up.
+ * warnings is as in struct event. Return false, and do nothing, unless the subject is up.
  */
 bool subject_degrade(struct subject *s, struct event_cause cause, unsigned warnings,
 		     struct span output);

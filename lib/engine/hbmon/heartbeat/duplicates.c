@@ -115,7 +115,8 @@ static void degrade(struct shared_name *n, struct subject *subject)
 		n->owns_condition = true; /* so report() clears it again */
 		log_warning("%s: %s", n->sender->name, text.data);
 	}
-	(void)subject_degrade(subject, (struct event_cause){ .kind = CAUSE_DUPLICATE }, 0,
+	(void)subject_degrade(subject, (struct event_cause){ .kind = CAUSE_DUPLICATE },
+			      n->owns_condition ? DUPLICATES_WARNING : 0,
 			      buf_span(&text)); /* fails only for a forgotten subject */
 	buf_release(&text);
 }

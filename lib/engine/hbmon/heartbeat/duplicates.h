@@ -16,6 +16,7 @@
 
 enum {
 	DUPLICATES_MAX = 8, /* records per name; further processes are ignored */
+	DUPLICATES_WARNING = 1, /* in event.warnings: a duplicate has made the sender degraded */
 	DUPLICATES_HANDOVER_DETECTS = 5 /* detection times for which processes may overlap */
 };
 
