@@ -205,6 +205,22 @@ count_ids()
 	wait_until 60 grep -x 'exit:3 disk full' hooks
 }
 
+@test "hbmon: a warning keeps its explanation if its maintenance is extended" {
+	# shellcheck disable=SC2016 # the monitor's shell expands it
+	printf '%s\n' '[receiver ops]' 'type = command' 'command = echo "$HBMON_OUTPUT" >>ops' \
+		'group-wait = 0s' >>hbmon.conf
+	start mon1
+	hbmon set -l "${address[mon1]}" 'web*' maintenance=on
+	printf '%s\n' '[probe web]' 'target = exec:sleep 0.01' 'max-latency = 1ms' \
+		'interval = 100ms' 'timeout = 1m' >>hbmon.conf
+	kill -HUP "${pid[mon1]}"
+	wait_until 60 grep -q 'web.up.up.slow' mon1
+	hbmon set -l "${address[mon1]}" 'web*' maintenance=on until=+2d
+	hbmon set -l "${address[mon1]}" 'web*' maintenance=off
+	wait_until 60 test -s ops
+	grep 'the limit is 1ms' ops
+}
+
 @test "hbmon: a new receiver gets the open incidents, and an invalid one changes nothing" {
 	receiver ops
 	start mon1

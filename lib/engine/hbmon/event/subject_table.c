@@ -180,7 +180,9 @@ static void post_same_state(struct subject *s, enum peer_state previous, struct 
 {
 	struct event e = subject_last_event(s);
 	uint64_t now_ms = clock_wall_ms();
-	bool is_still_hidden = s->state == PEER_DOWN && s->suppression.has_hidden_failure;
+	bool is_failure_hidden = s->state == PEER_DOWN && s->suppression.has_hidden_failure;
+	bool is_warning_hidden = s->suppression.is_degraded && e.has_hidden_failure;
+	bool is_still_hidden = is_failure_hidden || is_warning_hidden;
 
 	if (s->state != PEER_UP && now_ms > e.time_ms)
 		e.silent_ms += now_ms - e.time_ms; /* the silence has continued since that event */
