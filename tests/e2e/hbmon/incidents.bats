@@ -221,6 +221,16 @@ count_ids()
 	grep 'the limit is 1ms' ops
 }
 
+@test "hbmon: degraded=off does not hide a warning that a probe still has" {
+	printf '%s\n' '[probe web]' 'target = exec:sleep 0.01' 'max-latency = 1ms' \
+		'interval = 100ms' 'timeout = 1m' >>hbmon.conf
+	receiver ops
+	start mon1
+	wait_until 60 got ops 'firing web degraded'
+	hbmon set -l "${address[mon1]}" web degraded=off
+	wait_until 60 got ops 'firing web degraded' 2
+}
+
 @test "hbmon: a new receiver gets the open incidents, and an invalid one changes nothing" {
 	receiver ops
 	start mon1
