@@ -231,6 +231,24 @@ count_ids()
 	wait_until 60 got ops 'firing web degraded' 2
 }
 
+# bats test_tags=slow
+@test "hbmon: a job that fails again during maintenance still suppresses its dependents" {
+	printf '%s\n' 'suspect-alert = 1s' '[job dump]' 'every = 1h' '[job upload]' 'every = 1h' \
+		'depends-on = dump' '[job later]' 'every = 1h' 'group = later' >>hbmon.conf
+	receiver ops
+	receiver slow 'groups = later' 'after = 2s'
+	start mon1 --detect 300ms
+	run -1 hbmon run -n dump --to "$targets" --spool . -- false
+	wait_until 60 got ops 'firing dump'
+	run -1 hbmon run -n upload --to "$targets" --spool . -- false
+	hbmon set -l "${address[mon1]}" dump maintenance=on
+	run -1 hbmon run -n dump --to "$targets" --spool . -- false
+	# This escalation comes after the time for which the dependent job would wait.
+	run -1 hbmon run -n later --to "$targets" --spool . -- false
+	wait_until 60 got slow 'firing later'
+	run -1 grep upload ops
+}
+
 @test "hbmon: a new receiver gets the open incidents, and an invalid one changes nothing" {
 	receiver ops
 	start mon1

@@ -153,6 +153,7 @@ struct alert_observation subject_health_observe(const struct subject *s, const s
 		.is_acknowledged = e->is_acknowledged,
 		.is_paused = e->condition == SUPPRESSION_CONDITION_MAINTENANCE
 	};
+	bool is_down = kind == ALERT_DOWN && e->state == PEER_DOWN;
 
 	/*
 	 * is_recovering means that the subject is up again, and only flap suppression delays the
@@ -162,8 +163,8 @@ struct alert_observation subject_health_observe(const struct subject *s, const s
 	o.is_recovering = o.health == ALERT_UNDECIDED && e->state == PEER_UP &&
 			  e->reason.kind != CAUSE_PENDING &&
 			  (kind == ALERT_DOWN || !is_degraded(s, e));
-	/* Maintenance masks a failure, so that it opens no incident. */
-	o.is_masked = o.health == ALERT_FAILING && o.is_paused;
+	/* Maintenance masks a failure, announced or not, so that it opens no incident. */
+	o.is_masked = o.is_paused && (o.health == ALERT_FAILING || is_down);
 	if (o.is_masked)
 		o.health = ALERT_UNDECIDED;
 	if (o.health == ALERT_FAILING)
