@@ -125,16 +125,28 @@ crash_soon()
 	[ ! -e overlap ]
 }
 
-# bats test_tags=slow
-@test "tpc-coord: no rollback overlaps a prepare that cannot be terminated, as under sudo" {
-	local without_kill=(setpriv --bounding-set=-kill --inh-caps=-kill)
-
+# prepare_as_with_sudo [LINE...]: let the prepare start a command that $without_kill cannot signal,
+# and that ends after a line on descriptor 8. As under sudo, the command has its own session and no
+# lock, and its parent can be killed. The lines run once it has started.
+prepare_as_with_sudo()
+{
+	without_kill=(setpriv --bounding-set=-kill --inh-caps=-kill)
 	needs_root
 	"${without_kill[@]}" setpriv --reuid=65533 true || skip_denied capabilities
 	mkfifo gate
 	exec 8<>gate
-	echo "exec setpriv --reuid=65533 sh -c 'echo started; read -r line' <gate >started 8>&-" \
-		>on-ship-prepare
+	cat >on-ship-prepare <<-'END'
+		for fd in 8 {10..30}; do eval "exec $fd>&-"; done
+		rm -f started
+		setsid setpriv --reuid=65533 sh -c 'echo $$; read -r line' <gate >started &
+		until [ -s started ]; do timeout 0.02 tail -f /dev/null; done
+	END
+	printf '%s\n' "$@" wait >>on-ship-prepare
+}
+
+# bats test_tags=slow
+@test "tpc-coord: no rollback overlaps a prepare that cannot be terminated, as under sudo" {
+	prepare_as_with_sudo
 	echo 'until [ -s started ]; do timeout 0.02 tail -f /dev/null; done; exit 1' >on-pay-prepare
 	printf '%s\n' 'pay exec:./hook' ' send' >>plan
 	"${without_kill[@]}" tpc-coord run --log log -t 1m plan >out 2>&1 3>&- 4>&- 8>&- &
@@ -143,6 +155,23 @@ crash_soon()
 	kill -KILL "$coordinator" || :
 	wait "$coordinator" || :
 	run -75 tpc-coord recover --log log -t 0.2
+	[ ! -e seen/ship.rollback ]
+	echo >&8
+	tpc-coord recover --log log -t 1m
+	[ -e seen/ship.rollback ]
+}
+
+# bats test_tags=slow
+@test "tpc-coord: recovery remembers the part of an overdue call that it could not terminate" {
+	prepare_as_with_sudo 'kill -KILL $PPID'
+	crash_soon
+	"${without_kill[@]}" tpc-coord recover --log log -t 1m >out 2>&1 3>&- 4>&- 8>&- &
+	coordinator=$!
+	wait_until 60 grep -q -e "still running" -e aborted out
+	kill -KILL "$coordinator" || :
+	wait "$coordinator" || :
+	run -75 tpc-coord recover --log log -t 0.2
+	assert_output_has "still running (process $(cat started))"
 	[ ! -e seen/ship.rollback ]
 	echo >&8
 	tpc-coord recover --log log -t 1m

@@ -27,6 +27,8 @@
 
 enum {
 	RECORD_BYTES = 3 * 8 + HOOK_LOCK_BOOT_ID_BYTES,
+	SURVIVOR_BYTES = 2 * 8, /* a process ID and a start time; these follow the record */
+	SURVIVORS_MAX = 64, /* parents come first, and normally outlive their children */
 	INHERITED_FD_MIN = 10 /* shell scripts use the lower numbers themselves */
 };
 
@@ -52,6 +54,44 @@ void hook_lock_init(struct hook_lock *l, const char *directory)
 	fd_release(fd);
 }
 
+static void write_survivors(const char *path, const struct descendant_tree *signaled)
+{
+	char list[SURVIVORS_MAX * SURVIVOR_BYTES];
+	struct wire_writer w = wire_writer(list, sizeof(list));
+	int fd;
+
+	for (size_t i = 0; i < signaled->count && w.used < sizeof(list); i++) {
+		if (!signaled->items[i].is_protected)
+			continue;
+		wire_put_u64(&w, signaled->items[i].pid);
+		wire_put_u64(&w, signaled->items[i].started);
+	}
+	if (w.used == 0)
+		return;
+	/* The end of an earlier, longer list may remain, but names no unrelated process. */
+	fd = fd_open(path, O_WRONLY | O_NOFOLLOW, 0);
+	if (fd >= 0)
+		(void)!fd_write_at(fd, span_of(list, w.used), RECORD_BYTES);
+	fd_release(fd);
+}
+
+/* Return a survivor in the lock file fd that is still alive, or 0. */
+static pid_t find_survivor(int fd)
+{
+	char list[SURVIVORS_MAX * SURVIVOR_BYTES];
+	int64_t size = fd_read_at(fd, list, sizeof(list), RECORD_BYTES);
+
+	for (int64_t at = 0; at + SURVIVOR_BYTES <= size; at += SURVIVOR_BYTES) {
+		struct wire w = wire_reader(span_of(list + at, SURVIVOR_BYTES));
+		pid_t pid = (pid_t)wire_u64(&w);
+		uint64_t start_time = wire_u64(&w);
+
+		if (pid > 0 && start_time != 0 && descendants_start_time(pid) == start_time)
+			return pid;
+	}
+	return 0;
+}
+
 /*
  * Determine from the lock file fd whether the earlier call that created it is still running. The
  * file records that call's process ID, start time (0 if unknown), deadline and boot ID.
@@ -64,6 +104,7 @@ static enum holder_state read_holder(struct hook_lock *l, int fd)
 	struct wire w = wire_reader(span_of(record, sizeof(record)));
 	uint64_t pid, start_time;
 	bool is_past_deadline;
+	pid_t survivor;
 
 	/* Without a record, a held lock means that the program is about to start. */
 	if (fd_read_at(fd, record, sizeof(record), 0) != RECORD_BYTES)
@@ -82,7 +123,13 @@ static enum holder_state read_holder(struct hook_lock *l, int fd)
 	/* Without /proc, the process ID may have been reused, so it must not be signaled. */
 	if (start_time == 0 && is_locked && kill(l->earlier_pid, 0) == 0)
 		return HOLDER_RUNNING;
-	/* The process has exited. Descendants that hold the lock count until the deadline. */
+	/* The process has exited, but its termination may have left part of the call running. */
+	survivor = find_survivor(fd);
+	if (survivor != 0) {
+		l->earlier_pid = survivor;
+		return HOLDER_RUNNING;
+	}
+	/* Other descendants that hold the lock count until the deadline. */
 	return is_locked && !is_past_deadline ? HOLDER_RUNNING : HOLDER_GONE;
 }
 
@@ -106,8 +153,9 @@ static enum holder_state examine_earlier_call(struct hook_lock *l, const char *p
  * left. The first step sends SIGTERM and sets l->kill_at_ms, which is 0 until then. From that time
  * on, each step sends SIGKILL.
  */
-static bool continue_termination(struct hook_lock *l)
+static bool continue_termination(struct hook_lock *l, const char *path)
 {
+	size_t alive;
 	int signal_number = 0; /* during the grace period, only look for the processes */
 
 	if (l->kill_at_ms == 0)
@@ -117,7 +165,10 @@ static bool continue_termination(struct hook_lock *l)
 
 	if (l->kill_at_ms == 0)
 		l->kill_at_ms = clock_now_ms() + HOOK_GRACE_MS;
-	if (descendants_signal_tree(&l->earlier_tree, l->earlier_pid, signal_number) > 0)
+	alive = descendants_signal_tree(&l->earlier_tree, l->earlier_pid, signal_number);
+	if (signal_number != 0)
+		write_survivors(path, &l->earlier_tree);
+	if (alive > 0)
 		return true;
 	l->kill_at_ms = 0;
 	return false;
@@ -157,7 +208,7 @@ int hook_lock_acquire(struct hook_lock *l, const char *id, struct err *err)
 	int r;
 
 	/* Terminate an overdue call. Once none of its processes is left, look again. */
-	if (state == HOLDER_OVERDUE && !continue_termination(l))
+	if (state == HOLDER_OVERDUE && !continue_termination(l, path))
 		state = examine_earlier_call(l, path);
 	if (state != HOLDER_GONE && l->earlier_pid != 0) {
 		r = err_set(err, -EBUSY, "an earlier call is still running (process %d)",
@@ -201,6 +252,12 @@ int hook_lock_inherit(const struct hook_lock *l, uint64_t deadline_ms)
 	if (r == 0 && fcntl(l->fd, F_DUPFD, INHERITED_FD_MIN) < 0)
 		r = -errno;
 	return r;
+}
+
+void hook_lock_record_survivors(const struct hook_lock *l, const struct descendant_tree *signaled)
+{
+	if (l->names != NULL) /* all names lead to one file */
+		write_survivors(l->names->path, signaled);
 }
 
 void hook_lock_close(struct hook_lock *l)

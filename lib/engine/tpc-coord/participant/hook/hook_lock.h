@@ -9,7 +9,9 @@
  * - While the recorded process is alive, the next call waits. After the deadline, that process and
  *   its descendants are terminated. This works even for programs such as ssh, which close the
  *   inherited descriptor of the lock.
- * - If the process has exited but its descendants hold the lock, the next call waits until the
+ * - A process that a termination was not permitted to signal (a survivor), such as a command under
+ *   sudo, is added to the file. The next call waits for it without a time limit.
+ * - If the process has exited but other descendants hold the lock, the next call waits until the
  *   deadline. The descendants are then assumed to be daemons, and are left running.
  * - If the lock is held and nothing is recorded, the program is about to start, so the next call
  *   waits.
@@ -61,6 +63,9 @@ bool hook_lock_add(struct hook_lock *l, const char *id) __attribute__((warn_unus
  */
 int hook_lock_inherit(const struct hook_lock *l, uint64_t deadline_ms)
 	__attribute__((warn_unused_result));
+
+/* Add the processes of this call that may not be signaled to the lock file. Ignore errors. */
+void hook_lock_record_survivors(const struct hook_lock *l, const struct descendant_tree *signaled);
 
 /* Close this process's copy of the lock, once the child has its own. */
 void hook_lock_close(struct hook_lock *l);

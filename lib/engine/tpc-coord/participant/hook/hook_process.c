@@ -72,6 +72,14 @@ static int before_exec(void *arg)
 	return p->has_lock_write_failed ? r : 0;
 }
 
+static void on_signaled(void *arg, const struct descendant_tree *tree)
+{
+	const struct hook_process *p = arg;
+
+	if (p->directory != NULL)
+		hook_lock_record_survivors(&p->lock, tree);
+}
+
 static char *number_text(uint64_t number, struct arena *arena)
 {
 	char text[NUM_TEXT_BYTES];
@@ -126,6 +134,7 @@ static int spawn(struct hook_process *p, struct err *err)
 				       .has_only_streams = true,
 				       .has_group = true,
 				       .before_exec = before_exec,
+				       .on_signaled = on_signaled,
 				       .arg = p,
 				       .timeout_ms = p->timeout_ms,
 				       .grace_ms = HOOK_GRACE_MS };
