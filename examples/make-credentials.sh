@@ -83,7 +83,7 @@ elif ! openssl x509 -in ca.pem -noout -checkend $((365 * 86400)) >/dev/null; the
 	echo "${0##*/}: warning: ca.pem expires on ${end#*=}, and the certificates with it" >&2
 	echo "hint: see 'Rotating a CA' in holdfast-tls(7)" >&2
 fi
-[ -e paxosd.key ] || openssl rand -base64 -out paxosd.key 32
+[ -s paxosd.key ] || openssl rand -base64 -out paxosd.key 32
 # A new member presents this certificate as a client when it joins.
 issue member serverAuth,clientAuth -addext "subjectAltName=${names#,}"
 issue root clientAuth

@@ -106,6 +106,13 @@ assert_no_temporary_files()
 	cat ca.key member.pem | cmp - kept
 }
 
+@test "examples: make-credentials.sh replaces the empty key that a full disk has left" {
+	needs_program openssl
+	touch paxosd.key
+	"$examples/make-credentials.sh" db1
+	[ -s paxosd.key ]
+}
+
 @test "examples: replace-member.sh gives the new member the old data" {
 	launch_three --protocol raft
 	wait_until 120 paxosctl put before 1
