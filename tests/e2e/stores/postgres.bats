@@ -166,6 +166,36 @@ documented_grants()
 	paxosctl get -t 60s key
 }
 
+@test "postgres: only trusted roles may create triggers on the store's tables" {
+	paxosctl put -t 60s key value
+	postgres_sql 'GRANT ALL ON ALL TABLES IN SCHEMA holdfast TO guest;
+		GRANT USAGE ON SCHEMA holdfast TO guest'
+	postgres_psql "$GUEST" -c "CREATE TRIGGER trap BEFORE UPDATE ON holdfast.head
+		FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()"
+	for role in postgres app; do
+		run_tool paxosctl put -s "${STORE/app@/$role@}" -t 60s key other
+		assert_fails 77 'not trusted: guest has the TRIGGER privilege'
+		assert_stderr_has 'run "REVOKE TRIGGER ON ALL TABLES IN SCHEMA holdfast FROM guest"'
+	done
+	assert_equal "$(paxosctl get -s "$GUEST" -t 60s key)" value
+	postgres_sql 'REVOKE TRIGGER ON ALL TABLES IN SCHEMA holdfast FROM guest'
+	paxosctl put -t 60s key value
+	paxosctl put -s "$GUEST" -t 60s key value
+}
+
+# A member of pg_read_all_data can reach the tables without any privilege on the schema.
+@test "postgres: the TRIGGER privilege is refused on any table, even in a private schema" {
+	paxosctl put -t 60s key value
+	tables=$(postgres_sql "SELECT tablename FROM pg_tables WHERE schemaname = 'holdfast'")
+	for table in $tables; do
+		postgres_sql "GRANT TRIGGER ON holdfast.$table TO PUBLIC"
+		run_tool paxosctl get -t 60s key
+		assert_fails 77 'not trusted: PUBLIC has the TRIGGER privilege'
+		postgres_sql "REVOKE TRIGGER ON holdfast.$table FROM PUBLIC"
+	done
+	paxosctl get -t 60s key
+}
+
 @test "postgres: an administrator who is no superuser can set up the store for several roles" {
 	postgres_sql 'CREATE ROLE admin LOGIN CREATEROLE; GRANT CREATE ON DATABASE app TO admin;
 		GRANT app TO admin; CREATE ROLE other LOGIN'
