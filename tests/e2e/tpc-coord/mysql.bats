@@ -45,6 +45,15 @@ plan()
 	assert_status 124
 }
 
+@test "tpc-coord: the deadline holds while MariaDB sends results without rows" {
+	needs_strace
+	my $'delimiter //\ncreate procedure books.spin() loop select 1 from dual where 0; end loop'
+	plan 'call spin()'
+	run_tool strace -f -o /dev/null -e trace=recvfrom -e inject=recvfrom:delay_exit=20000 \
+		timeout -s KILL 20 tpc-coord run --log log --timeout 2s plan
+	assert_status 124
+}
+
 @test "tpc-coord: DDL on MariaDB is explained, with its file and line" {
 	printf 'insert into safe values (1);\n\nalter table safe add note text;\n' >change.sql
 	echo "shop $my_address < change.sql" >plan
