@@ -124,6 +124,17 @@ dcount_has_key()
 	assert_equal "$(dcount get c)" 3
 }
 
+@test "dcount limit: a call is not refused because a concurrent call with its ID has counted" {
+	late_rule refuse /range 1 1000000 # between the reads of the ID and of the counter
+	dcount limit -s "$late_url" -t 1h --id order-17 stock 1 >printed 3>&- 4>&- &
+	wait_until 60 grep -q '^refuse ' "$late_log"
+	dcount limit --id order-17 stock 1
+	late_reset
+	assert_job_status $! 0
+	assert_file_is printed 1
+	run -1 dcount limit --id order-18 stock 1
+}
+
 @test "dcount watch: a previous value that was compacted does not count as 0" {
 	dcount set ready 3
 	late_rule refuse /watch 0 1000000
