@@ -192,6 +192,7 @@ transactions()
 		assert_stderr_has "paxosctl: standard input: $why"
 	done <<-'END'
 		puts a 1|line 1: unknown operation: puts (expected put,
+		put-prefix a 1|line 1: unknown operation: put-prefix (expected put,
 		# note;if a b|line 2: unknown condition: a (expected absent,
 		if value a 1;get a|line 1: expected one of = != < > after the key
 		if rev a = x;get a|line 1: not a number:  x
