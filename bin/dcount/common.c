@@ -32,7 +32,10 @@ void common_print(const struct dcount_options *options, struct out *out, struct 
 {
 	struct row row;
 
-	row_open(&row, out, options->is_json ? ROW_JSON : is_list ? ROW_TABLE : ROW_TSV);
+	if (options->is_json)
+		row_open(&row, out, ROW_JSON);
+	else
+		row_open(&row, out, is_list ? ROW_TABLE : ROW_TSV);
 	if (is_list || options->is_json)
 		row_text(&row, "name", name);
 	row_integer(&row, "value", value);
