@@ -40,9 +40,11 @@ enum {
 struct child_pipes {
 	int fds[3]; /* this process's non-blocking ends; -1: none, or closed */
 	bool is_held; /* a descendant still had an output pipe open when the lingering ended */
+	bool is_stdout_held; /* and standard output was such a pipe */
+	bool is_cut; /* is_held, and CHILD_LINGER_BYTES are used up, so output is presumably lost */
 	int child_fds[3]; /* the command's ends */
-	uint64_t late_bytes; /* read while lingering */
 	/* private */
+	uint64_t late_bytes; /* read while lingering */
 	bool has_ended, is_lingering;
 	uint64_t linger_left_ms;
 	uint64_t linger_checked_ms; /* when linger_left_ms was last updated */

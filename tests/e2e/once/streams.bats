@@ -227,3 +227,34 @@ is_refused()
 		    assert found == status, (words, found)
 	END
 }
+
+# bats test_tags=slow
+@test "once: a call fails if its output is cut off while it is still flowing" {
+	local words
+
+	for words in k 'try --time-limit 1h'; do
+		# shellcheck disable=SC2086 # a key, or a verb and its option
+		run bash -o pipefail -c '"$@" | wc -c' - \
+			once $words -- sh -c 'yes 2>&- 3>&- 4>&- & echo $! >pid' </dev/null
+		kill "$(<pid)"
+		assert_status 74
+	done
+	assert_equal "$(once status k | cut -f 2)" 'done'
+}
+
+# bats test_tags=slow
+@test "streams: a value that a background process may still extend is not stored" {
+	runbook <<-'END'
+		start='tail -f /dev/null 3>&- 4>&-'
+		x=$(once step a --value -c "$start >/dev/null & echo \$! >a.pid; echo whole") || exit
+		y=$(once step b --value -c "$start & echo \$! >b.pid; echo part") || exit
+		once step c -- act "$x-$y"
+	END
+	run once r -- ./runbook
+	kill "$(<a.pid)" "$(<b.pid)"
+	assert_status 74
+	steps_are a:done b:done
+	once mark r b --note checked --result supplied
+	call 0
+	effects_are whole-supplied
+}
