@@ -151,6 +151,16 @@ push_body()
 	assert_equal "$(xargs <runs)" 'a b c d e'
 }
 
+@test "webhooks: a reply is broken off if output is cut off while it is still flowing" {
+	printf '%s\n' 'yes &' 'echo $! >pid' >deploy
+	serve_hooks 'command = sh deploy' 'webhook = bearer secret' 'webhook-reply = output'
+	run bash -o pipefail -c '"$@" | tail -n 1' - \
+		curl -s -X POST -H "Authorization: Bearer $(cat secret)" "$hooks/hooks/deploy"
+	kill "$(cat pid)" || true # SIGPIPE may have ended it
+	assert_status 18 # curl: partial file
+	assert_equal "$output" 'rpc: the output was truncated'
+}
+
 @test "webhooks: output is streamed, and the command continues when the sender leaves" {
 	echo 'echo started; read -r _ <proceed; seq 200000; echo done >runs' >deploy
 	mkfifo proceed

@@ -206,8 +206,6 @@ static void report_end(struct job_watch *w)
 	if (w->was_direct_submitter)
 		info->dropped_bytes = 0;
 	info->end.is_cut = info->end.is_cut || info->dropped_bytes > 0;
-	if (w->was_direct_submitter)
-		info->end.is_cut = false;
 	w->is_released = true;
 	w->calls.on_end(w->calls.arg, info);
 }

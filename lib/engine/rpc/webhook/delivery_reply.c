@@ -213,7 +213,7 @@ static void send_result(struct reply *r, const struct job_info *job)
 	struct err state;
 	unsigned status = describe_job(job, &state);
 
-	if (r->is_truncated)
+	if (r->is_truncated || job->end.is_cut)
 		buf_add_str(&r->held, "\nrpc: the output was truncated\n");
 	else if (status != 200 && r->lacks_final_newline)
 		buf_add_char(&r->held, '\n');
@@ -226,7 +226,7 @@ static void send_result(struct reply *r, const struct job_info *job)
 	}
 	send_piece(r, buf_span(&r->held));
 	/* The stream has begun with status 200, so only an abort can still signal a failure. */
-	if (status == 200)
+	if (status == 200 && !job->end.is_cut)
 		http_stream_end(r->request);
 	else
 		http_stream_abort(r->request);
