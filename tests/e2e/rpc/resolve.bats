@@ -106,3 +106,22 @@ follow_hint()
 	run -0 rpc call --no-input --id k "$server" work
 	assert_equal "$(wc -l <runs)" 2
 }
+
+@test "rpc resolve: a rerun that was canceled in the queue can still be resolved" {
+	offer work 'sh work' 'concurrency = 1'
+	echo 'kill -9 $$' >work
+	serve
+	job=$(rpc call --detach --no-input --id k "$server" work)
+	run ! rpc attach "$server" "$job"
+	echo 'exec tail -f /dev/null' >work
+	blocker=$(rpc call --detach --no-input "$server" work)
+	rpc rerun "$server" "$job" 2>err 3>&- &
+	rerun=$!
+	wait_until 30 grep -q 'again as job' err
+	latest=$(sed -n 's/.* again as job //p' err)
+	rpc cancel "$server" "$latest"
+	wait "$rerun" || :
+	rpc cancel "$server" "$blocker"
+	run -0 rpc resolve "$server" "$latest" 'done'
+	run -0 rpc call --no-input --id k "$server" work
+}

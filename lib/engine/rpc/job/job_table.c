@@ -582,10 +582,10 @@ bool job_is_in_doubt(const struct stored_job *stored)
 {
 	enum job_key_state state = job_key_state_of(&stored->info);
 
-	if (state == JOB_KEY_UNUSED)
-		return stored->rerun_id != 0; /* the job that it was to repeat may have started */
-	return state == JOB_KEY_IN_DOUBT ||
-	       (state == JOB_KEY_CANCELED && stored->info.started_ms != 0);
+	if (state != JOB_KEY_UNUSED && state != JOB_KEY_CANCELED)
+		return state == JOB_KEY_IN_DOUBT;
+	/* If a rerun has not started, the job that it was to repeat may have. */
+	return stored->info.started_ms != 0 || stored->rerun_id != 0;
 }
 
 void job_refuse_key(struct job_table *t, const struct job_info *job, struct call_refused *why)
