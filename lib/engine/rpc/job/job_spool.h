@@ -6,7 +6,7 @@
  *	ID.in		the input, unless it is empty
  *	ID.out		the result (see stored_job.h), the progress, and pieces of output
  *	ID.events	a FIFO: the runner writes a byte after new output, and closes it by exiting
- *	ID.control	a FIFO: a byte tells the runner to terminate the command
+ *	ID.control	a FIFO: each byte is a request to the runner (enum job_runner_request)
  *
  * ID.out remains after the job has ended, and so does ID.in unless the job has succeeded. Each
  * piece of output is stored as the number of its stream (u8), its size minus 1 (u16) and its bytes.
