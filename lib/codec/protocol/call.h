@@ -195,7 +195,7 @@ int call_read_end(struct span payload, struct call_end *out) __attribute__((warn
 	X(CALL_NOT_REPEATABLE, 7, "it may have run, and must not run twice") \
 	X(CALL_KEY_REUSED, 8, \
 	  "the idempotency key belongs to a call with different arguments or input") \
-	X(CALL_KEY_CRASHED, 9, "a call with this key was cut short; its outcome is unknown") \
+	X(CALL_KEY_CRASHED, 9, "the command was cut short; its outcome is unknown") \
 	X(CALL_BAD, 11, "malformed") \
 	X(CALL_NO_STORE, 12, "the result store is unavailable") \
 	X(CALL_KEY_WAITING, 13, \

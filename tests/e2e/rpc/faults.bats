@@ -200,3 +200,21 @@ memory_kib()
 	done
 	wait_until 30 eval '! ps -o comm= --ppid "$first" | grep -vx rpc'
 }
+
+@test "rpc: a call without a key does not succeed if a shutdown has signaled its command" {
+	local client guard status=0
+
+	printf '%s\n' 'trap "exit 0" TERM' 'echo $$ >pid' 'while :; do sleep 0.05; done' >work
+	serve -m 'work=sh work' -m ok=true
+	rpc call --no-input "$server" work 3>&- &
+	client=$!
+	wait_until 30 test -s pid
+	for guard in $(pgrep -x holdfast-guard); do
+		[ ! "/proc/$guard/cwd" -ef . ] || kill "$guard"
+	done
+	kill "$(cat pid)"
+	wait "$client" || status=$?
+	assert_status 120
+	# The server has outlived the signal, so later calls are not affected.
+	run -0 rpc call --no-input "$server" ok
+}
