@@ -201,6 +201,7 @@ static bool reserve(struct job_call *call, size_t bytes)
 {
 	struct rpc_server *s = call->owner->server;
 	struct job_upload *upload = &call->upload;
+	const bool of_caller = true, of_all_callers = false;
 
 	upload->bytes += bytes;
 	/* A small submission that is the only call on its connection is exempt from the limits. */
@@ -211,9 +212,8 @@ static bool reserve(struct job_call *call, size_t bytes)
 		upload->listed_ms = loop_now_ms(s->loop);
 		LIST_PUSH(&s->uploads, upload);
 	}
-	/* Apply the limit for this caller (true), and then that for all callers (false). */
-	if (fit_uploads(call, true, CALLER_BYTES_MAX) &&
-	    fit_uploads(call, false, COLLECTED_BYTES_MAX))
+	if (fit_uploads(call, of_caller, CALLER_BYTES_MAX) &&
+	    fit_uploads(call, of_all_callers, COLLECTED_BYTES_MAX))
 		return true;
 	refuse_submission(call, CALL_BUSY,
 			  SPAN_LITERAL("too much input of other jobs is arriving"));
