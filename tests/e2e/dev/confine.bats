@@ -42,9 +42,11 @@ setup()
 @test "confine: --root can change its user and mount, but cannot change the host" {
 	unshare --user true || skip_denied 'user namespaces'
 	touch kept
-	run_tool "$confine" --root 60 sh -c 'mount -t tmpfs none /var/lib && setpriv --reuid=7 id -u'
+	run_tool "$confine" --root 60 \
+		sh -c 'mount -t tmpfs none /var/lib && setpriv --reuid=7 id -u'
 	assert_output_is 7
-	run_tool "$confine" --root 60 sh -c 'mount -o remount,bind,rw /tmp/tree; rm kept
+	run_tool "$confine" --root 60 \
+		sh -c 'mount -o remount,bind,rw /tmp/tree; rm kept
 		umount -l /dev; umount -l /proc/sys; mknod /tmp/disk b 7 0
 		find /dev /tmp -type b; find /proc/sys/vm /proc/sysrq-trigger /sys/power -writable'
 	assert_output_is ''

@@ -186,7 +186,8 @@ last_request()
 	unshare -n sh -c "echo 40000 40000 >$ports" 2>/dev/null || skip_denied namespaces
 	# The second check needs the same port, so the first must not leave it in TIME_WAIT.
 	run -2 unshare -n sh -c "ip link set lo up && echo 40000 40000 >$ports &&
-		! hbmon probe --once tcp://127.0.0.1:40000 && hbmon probe --once tcp://0.0.0.0:40000"
+		! hbmon probe --once tcp://127.0.0.1:40000 &&
+		hbmon probe --once tcp://0.0.0.0:40000"
 	[[ ${lines[0]} == *'connection refused'* && ${lines[1]} == *'connection refused'* ]]
 }
 

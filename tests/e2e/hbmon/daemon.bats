@@ -239,8 +239,9 @@ watch_rotating()
 	kill "$watcher"
 	wait "$watcher"
 	pad_journal 0
-	strace -D -f -o trace -e trace=linkat -e "inject=linkat:$1" hbmon watch --listen "$monitor" \
-		--ready-fd 9 --state state "${@:2}" 9>ready >events 2>log 3>&- 4>&- &
+	strace -D -f -o trace -e trace=linkat -e "inject=linkat:$1" \
+		hbmon watch --listen "$monitor" --ready-fd 9 --state state "${@:2}" \
+		9>ready >events 2>log 3>&- 4>&- &
 	watcher=$!
 	pids+=("$watcher")
 	read -r _ <ready

@@ -7,6 +7,9 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 
+# This check succeeds, but takes at least 10 ms on any host.
+SLOW_CHECK='exec:timeout 0.01 tail -f /dev/null || true'
+
 setup()
 {
 	setup_directory
@@ -180,8 +183,8 @@ count_ids()
 	stop mon1 TERM
 	start mon1
 	hbmon set -l "${address[mon1]}" 'web*' maintenance=off
-	wait_until 60 has_metric mon1 \
-		'hbmon_health{type="sender",name="web2",state="up",health="up",severity="critical"} 1'
+	labels='type="sender",name="web2",state="up",health="up",severity="critical"'
+	wait_until 60 has_metric mon1 "hbmon_health{$labels} 1"
 	is_in_state mon1 web1 degraded
 	is_in_state mon1 web3 degraded
 	wait_until 60 got ops 'firing web3 degraded'
@@ -190,7 +193,8 @@ count_ids()
 
 @test "hbmon: a failure keeps its cause and output if its maintenance is extended" {
 	# shellcheck disable=SC2016 # the monitor's shell expands them
-	printf '%s\n' 'hook = echo "$HBMON_CAUSE $HBMON_OUTPUT" >>hooks' '[job backup]' 'every = 1h' \
+	printf '%s\n' 'hook = echo "$HBMON_CAUSE $HBMON_OUTPUT" >>hooks' \
+		'[job backup]' 'every = 1h' \
 		'[receiver ops]' 'type = command' 'command = echo "$HBMON_OUTPUT" >>ops' \
 		'group-wait = 0s' >>hbmon.conf
 	start mon1
@@ -211,7 +215,7 @@ count_ids()
 		'group-wait = 0s' >>hbmon.conf
 	start mon1
 	hbmon set -l "${address[mon1]}" 'web*' maintenance=on
-	printf '%s\n' '[probe web]' 'target = exec:sleep 0.01' 'max-latency = 1ms' \
+	printf '%s\n' '[probe web]' "target = $SLOW_CHECK" 'max-latency = 1ms' \
 		'interval = 100ms' 'timeout = 1m' >>hbmon.conf
 	kill -HUP "${pid[mon1]}"
 	wait_until 60 grep -q 'web.up.up.slow' mon1
@@ -222,7 +226,7 @@ count_ids()
 }
 
 @test "hbmon: degraded=off does not hide a warning that a probe still has" {
-	printf '%s\n' '[probe web]' 'target = exec:sleep 0.01' 'max-latency = 1ms' \
+	printf '%s\n' '[probe web]' "target = $SLOW_CHECK" 'max-latency = 1ms' \
 		'interval = 100ms' 'timeout = 1m' >>hbmon.conf
 	receiver ops
 	start mon1

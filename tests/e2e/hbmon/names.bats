@@ -139,7 +139,8 @@ stop_monitor()
 
 @test "hbmon: a failure to start is reported for a sender that has just been forgotten" {
 	watch
-	run -3 hbmon send -n web "$monitor" -- sh -c 'until [ -s events ]; do sleep 0.01; done; exit 3'
+	write_await
+	run -3 hbmon send -n web "$monitor" -- sh -c 'bash await events; exit 3'
 	wait_until 60 has web down exit:3
 	hbmon forget -l "$monitor" web
 	run -127 hbmon send -n web "$monitor" -- ./missing
