@@ -407,12 +407,19 @@ backup()
 }
 
 @test "hbmon: an error hides the password of a proxy that repeats it" {
+	local scheme
+
 	start_server
 	echo '407 bad s3cret-word in Basic bWU6czNjcmV0LXdvcmQ=' >"$port.response"
 	configure '[receiver r]' 'type = webhook' 'url = http://hooks.invalid/' \
 		"proxy = http://me:s3cret-word@127.0.0.1:$port"
 	run_tool hbmon test-alert --config conf
 	assert_output_has 'HTTP status 407: bad *** in Basic ***'
+	configure '[receiver r]' 'type = webhook' 'url = http://hooks.invalid/'
+	for scheme in http:// ''; do
+		http_proxy="${scheme}me:s3cret-word@127.0.0.1:$port" run_tool hbmon test-alert --config conf
+		assert_output_has 'HTTP status 407: bad *** in Basic ***'
+	done
 }
 
 @test "hbmon: a world-readable configuration with a secret causes a warning" {

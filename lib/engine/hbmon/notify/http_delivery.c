@@ -3,10 +3,12 @@
  *
  * URLs and headers may contain secrets, so error messages show only the host of a URL.
  */
+#define BANNED_HOME_OF_ENVIRONMENT
 #include "engine/hbmon/notify/http_delivery.h"
 
 #include <ctype.h>
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -196,25 +198,30 @@ static int configure(struct http_delivery *d, const struct config_section *secti
 
 /* --- Error messages. */
 
-/* Hide the USER:PASSWORD of url, if any, which ends at the "@" before the host. */
-static void hide_user(struct secret_mask *mask, struct url url)
+/*
+ * Hide the USER:PASSWORD of a URL, which ends at the "@" before the host. url may be NULL, and may
+ * lack a scheme, as libcurl allows for a proxy in the environment.
+ */
+static void hide_user(struct secret_mask *mask, const char *url)
 {
-	if (url.user.data != NULL)
-		secret_mask_add_user(
-			mask,
-			span_of(url.user.data, (size_t)(url.authority.data - url.user.data) - 1));
+	const char *separator = url == NULL ? NULL : strstr(url, "://");
+	const char *start = separator == NULL ? url : separator + strlen("://");
+	const char *end = start == NULL ? NULL : memrchr(start, '@', strcspn(start, "/?#"));
+
+	if (end != NULL)
+		secret_mask_add_user(mask, span_of(start, (size_t)(end - start)));
 }
 
 /* Append the start of the server's text as one line, without the parts that may be secrets. */
-static void add_redacted(struct buf *out, const struct request *r, struct span text)
+static void add_redacted(struct buf *out, const struct request *r, const char *proxy_variable,
+			 struct span text)
 {
 	const struct http_delivery *d = r->owner;
 	struct url url = url_split(span_str(r->url));
 	struct secret_mask *mask = secret_mask_new(text, wording_head(text, RESPONSE_BYTES).len);
 
-	hide_user(mask, url);
-	if (d->proxy != NULL)
-		hide_user(mask, url_split(span_str(d->proxy)));
+	hide_user(mask, r->url);
+	hide_user(mask, proxy_variable != NULL ? getenv(proxy_variable) : d->proxy);
 	/* Hide everything from the path to the end of the URL, and the value of each header. */
 	secret_mask_add_words(mask, span_str(url.path.data));
 	for (size_t i = 0; i < d->headers.count; i++)
@@ -250,7 +257,7 @@ static void describe(const struct request *request, const struct http_answer *an
 		buf_addf(&text, "HTTP status %u%s", answer->status,
 			 request->response.size > 0 ? ": " : "");
 		add_redacted(
-			&text, request,
+			&text, request, answer->proxy_variable,
 			span_of(buf_span(&request->response).data,
 				(size_t)num_min(request->response.size, RESPONSE_SEARCH_BYTES)));
 	} else if (answer->is_late) {
