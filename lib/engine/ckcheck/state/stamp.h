@@ -30,6 +30,11 @@ struct stamp {
 	/* In a recorded stamp, these describe what has happened since the file last matched. */
 	bool has_failed; /* it was found to differ or to be unreadable, and was not edited */
 	bool had_other_owner; /* it belonged to another user when it failed */
+	/*
+	 * The file has replaced a failed one since the last update. `inode` and `birth` are still
+	 * those of the failed file, so that the update can recognize it under another name.
+	 */
+	bool has_former_inode;
 };
 
 /* The mtime of a file, compared with the recorded one. */
@@ -45,7 +50,7 @@ struct stamp stamp_of(const struct stat *st);
 /* Return whether the stamp is a placeholder, of which at most mtime_ns is meaningful. */
 bool stamp_is_none(const struct stamp *s);
 
-/* Return whether the size, mtime, ctime and inode are equal. */
+/* Return whether the size, mtime, ctime and inode are equal. A former inode is ignored. */
 bool stamp_equal(const struct stamp *a, const struct stamp *b);
 
 /*

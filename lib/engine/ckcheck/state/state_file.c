@@ -11,6 +11,7 @@
  *		condition, marks, mount level and root depth (8 bits each), and a checksum
  *
  * The mode has acl_rights (scan/file_access.h) in place of the set-ID and sticky bits.
+ * In a record without a failure, MARK_CARRIED stands for the stamp's has_former_inode.
  * A checksum is the low 32 bits of the XXH3 of the preceding bytes of the header or record.
  */
 #include "engine/ckcheck/state/state_file.h"
@@ -23,6 +24,7 @@
 #include "codec/digest/digest.h"
 #include "codec/hash/xxh.h"
 #include "codec/wire.h"
+#include "engine/ckcheck/state/change.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
@@ -153,6 +155,10 @@ static bool parse_record(const char *bytes, struct state_record *record)
 	record->stamp.had_other_owner = (record->condition & OTHER_OWNER_BIT) != 0;
 	record->condition &= OTHER_OWNER_BIT - 1;
 	record->marks = wire_u8(&w);
+	if (!record->stamp.has_failed && (record->marks & MARK_CARRIED) != 0) {
+		record->stamp.has_former_inode = true;
+		record->marks &= (uint8_t)~MARK_CARRIED;
+	}
 	/* The mount level shares its byte with one flag. */
 	record->mount_level = wire_u8(&w);
 	record->is_replaced = (record->mount_level & REPLACED_BIT) != 0;
@@ -236,7 +242,10 @@ void state_file_write_record(struct out *out, const struct state_record *record)
 	wire_put_u8(&w, (uint8_t)(record->condition | (record->is_denied != 0 ? DENIED_BIT : 0) |
 				  (record->stamp.has_failed ? FAILED_BIT : 0) |
 				  (record->stamp.had_other_owner ? OTHER_OWNER_BIT : 0)));
-	wire_put_u8(&w, record->marks);
+	if (record->stamp.has_former_inode && !record->stamp.has_failed)
+		wire_put_u8(&w, (uint8_t)(record->marks | MARK_CARRIED));
+	else
+		wire_put_u8(&w, record->marks);
 	wire_put_u8(&w,
 		    (uint8_t)(record->mount_level | (record->is_replaced != 0 ? REPLACED_BIT : 0)));
 	wire_put_u8(&w, record->root_depth);
