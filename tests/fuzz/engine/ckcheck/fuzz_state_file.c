@@ -45,6 +45,7 @@ static void compare(void *context, const struct state_record *record)
 	fuzz_require(record->stamp.access.acl_rights == written->stamp.access.acl_rights);
 	fuzz_require(record->stamp.has_failed == written->stamp.has_failed);
 	fuzz_require(record->stamp.had_other_owner == written->stamp.had_other_owner);
+	fuzz_require(record->stamp.has_former_inode || !written->stamp.has_former_inode);
 	fuzz_require(record->verified_s == written->verified_s);
 	fuzz_require(record->birth == written->birth);
 	fuzz_require(record->is_replaced == (written->is_replaced != 0));
@@ -92,6 +93,7 @@ static void read_damaged(struct model *m)
 		/* An arbitrary byte is not a valid bool. */
 		m->records[i].stamp.has_failed = (m->records[i].key & 1) != 0;
 		m->records[i].stamp.had_other_owner = (m->records[i].key & 4) != 0;
+		m->records[i].stamp.has_former_inode = (m->records[i].key & 9) == 8;
 		state_file_write_record(&out, &m->records[i]);
 	}
 	memcpy(bytes, out_drain(&out).data, sizeof(bytes));
