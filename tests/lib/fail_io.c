@@ -154,9 +154,16 @@ static int find_path(pid_t pid, const struct call *call, const uint64_t *args, c
 	return name[0] == '\0' ? fd : NONE;
 }
 
-/* Replace each decimal or long hexadecimal number with "*", because it may vary between runs. */
+/*
+ * Replace each decimal or long hexadecimal number with "*", because it may vary between runs. The
+ * six random characters of a name that ends in ".part.XXXXXX" count as a number.
+ */
 static void mask_numbers(char *text)
 {
+	char *part = strstr(text, ".part.");
+
+	if (part != NULL && strcspn(part + strlen(".part."), "/") == strlen("XXXXXX"))
+		memset(part + strlen(".part."), '0', strlen("XXXXXX"));
 	for (; *text != '\0'; text++) {
 		size_t size = strspn(text, "0123456789abcdef");
 

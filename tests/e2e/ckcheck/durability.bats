@@ -141,3 +141,35 @@ check_order()
 		ckcheck scrub --restore p --from a -C b S
 	assert_output_has 'moved during the repair'
 }
+
+@test "ckcheck fetch --repair: the permissions of a replaced file are durable" {
+	make_source 1
+	mkdir -p b/p/d
+	echo old >b/p/d/aa
+	chmod 640 b/p/d/aa
+	strace -f -y -o trace -e trace=fchmod,fsync ckcheck fetch --repair -C b S a
+	sed -n '/fchmod(/,$p' trace | grep 'fsync(.*/b/p/d/aa>'
+}
+
+@test "ckcheck: no file of a new set is named until the slow syncs of the others are done" {
+	make_source 2
+	for create in 'parity -o b/p -o b/q' 'protect -C . --redundancy 100 -o b/s.par2'; do
+		read -ra words <<<"$create"
+		run -137 strace -o trace -e inject=fsync:signal=KILL:when=2 \
+			ckcheck "${words[@]}" -j 1 a/p/d/{aa,ab}
+		assert_equal "$(ls b)" ''
+	done
+}
+
+@test "ckcheck scrub: damage that is recorded in place is synced" {
+	make_source 1
+	rm S
+	ckcheck update S a
+	cp -p a/p/d/aa old
+	echo 2 >a/p/d/aa
+	touch -r old a/p/d/aa
+	run ! strace -f -y -o trace -e 'inject=/^(link|rename):error=ENOSPC' ckcheck scrub S
+	# The file's record and the header are synced separately.
+	assert_equal "$(grep '/S.state>' trace | grep -oE '(write|fsync)\(' | uniq | xargs)" \
+		'write( fsync( write( fsync('
+}

@@ -166,6 +166,23 @@ unsyncable()
 	done
 }
 
+@test "ckcheck repair: the path of a file that was missing is durable" {
+	cp source top/dir/file
+	ckcheck protect --redundancy 100 -o set.par2 top/dir/file
+	rm -r top
+	traced ckcheck repair set.par2
+	synced . top top/dir
+}
+
+@test "ckcheck fetch: a file that is already intact is made durable, with its path" {
+	mkdir -p a/p/d
+	cp source a/p/d/file
+	ckcheck sum -r -C a -o SUMS p
+	cp -r a b
+	traced ckcheck fetch -C b SUMS a
+	synced b b/p b/p/d b/p/d/file
+}
+
 @test "ckcheck fetch --repair: the ancestors of many files are synced only once" {
 	mkdir -p a/p/q/{1,2} b/p/q/{1,2}
 	echo new | tee a/p/q/{1,2}/{x,y,z}
@@ -181,4 +198,16 @@ unsyncable()
 	for directory in b/p/q/{1,2} "$saved"/p/q/{1,2}; do
 		assert_compare "$(grep -cF "<$(realpath "$directory")>" calls)" -eq 3
 	done
+}
+
+@test "rpc: a job is accepted after its input, its record and the path of the state are durable" {
+	head -c 300000 /dev/zero >input
+	traced timeout 60 rpc serve -l unix:socket --state-dir top/dir/state -m 'work=wc -c' 3>&- &
+	wait_until 30 rpc ping unix:socket
+	job=$(rpc call --detach unix:socket work <input)
+	synced top
+	order=$(grep -oE "(/$job.in|/spool|-wal)>" calls | xargs)
+	rpc drain unix:socket
+	wait $!
+	[[ $order = *'.in> /spool>'*'-wal>'* ]]
 }

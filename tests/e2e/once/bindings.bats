@@ -81,6 +81,16 @@ is_refused()
 	grep -q '/tpc/identity>' calls
 }
 
+@test "bindings: a log's path is synced before its identity is written" {
+	needs_strace
+	install_plan
+	tpc-coord run --log tpc plan # a new log would sync the path too
+	keyed 'strace -f -y -o calls -e trace=fsync,write \
+		tpc-coord run --log tpc --id "$ONCE_ID" plan'
+	call 0
+	sed '\|write(.*/tpc/identity>|q' calls | grep 'fsync(.*/tpc>'
+}
+
 @test "bindings: the hinted command releases the key" {
 	install_plan
 	keyed 'tpc-coord run --log "$LOG" --id "$ONCE_ID" plan'

@@ -180,6 +180,17 @@ roll_out()
 	grep -q '/a/.tpc>' calls
 }
 
+@test "tpc-coord: file-hook syncs each of its records" {
+	needs_strace
+	capture 'put conf source'
+	for verb in prepare commit; do
+		strace -y -o calls -e trace=openat,symlinkat,fsync \
+			tpc-coord file-hook a $verb $ID <bundle
+		grep -E '^(symlinkat|fsync|openat.*O_CREAT).*/\.calls[>/]' calls | tail -n 1 |
+			grep '^fsync'
+	done
+}
+
 @test "tpc-coord: only a prepare or file-hook's rollback creates .tpc" {
 	echo 'a file:a' >plan
 	tpc-coord run --log log plan

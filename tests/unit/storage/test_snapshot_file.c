@@ -126,6 +126,25 @@ static void test_snapshot_file__a_full_disk_preserves_the_previous_snapshot(void
 	}
 }
 
+static void test_snapshot_file__a_received_snapshot_and_then_its_name_are_synced(void **state)
+{
+	struct unit_dir dir = unit_dir_make_fast();
+	char *path = snapshot_path(dir.path, 7), *part = snapshot_part_path(dir.path, 7);
+
+	(void)state;
+	write_three(&dir, 7);
+	assert_int_equal(rename(path, part), 0);
+	full_disk_at_call(1);
+	assert_int_equal(snapshot_accept(dir.path, 7), -ENOSPC);
+	assert_int_equal(access(part, F_OK), 0);
+	full_disk_at_call(2);
+	assert_int_equal(snapshot_accept(dir.path, 7), -ENOSPC);
+	assert_int_equal(access(path, F_OK), 0);
+	mem_free(part);
+	mem_free(path);
+	unit_dir_remove(&dir);
+}
+
 static void test_snapshot_file__a_missing_or_foreign_piece_is_detected(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();

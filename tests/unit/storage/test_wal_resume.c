@@ -4,7 +4,30 @@
  */
 #include "storage/wal.h"
 
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
 #include "unit/unit.h"
+
+static unsigned file_syncs, directory_syncs;
+
+/* These two override the functions of the C library, to count the syncs. */
+int fsync(int fd)
+{
+	struct stat st;
+
+	if (fstat(fd, &st) == 0 && S_ISDIR(st.st_mode))
+		directory_syncs++;
+	else
+		file_syncs++;
+	return (int)syscall(SYS_fsync, fd);
+}
+
+int fdatasync(int fd)
+{
+	return fsync(fd);
+}
 
 static void count(void *arg, const struct wal_record *record)
 {
@@ -68,6 +91,25 @@ static void test_wal_resume__a_reopened_log_knows_which_records_are_durable(void
 		assert_int_equal(seen, i);
 		assert_int_equal(sync_log(wal), synced == i ? 0 : i);
 	}
+	wal_close(wal);
+	unit_dir_remove(&dir);
+}
+
+static void test_wal_resume__a_log_that_is_not_resumed_is_synced_when_it_opens(void **state)
+{
+	struct unit_dir dir = unit_dir_make_fast();
+	size_t seen;
+	struct wal_config config = {
+		.dir = dir.path, .seed = 77, .segment_bytes = 4096, .replay = count, .arg = &seen
+	};
+	struct wal_report report;
+	struct wal *wal = open_log(&dir, &seen);
+
+	(void)state;
+	wal_close(wal);
+	file_syncs = directory_syncs = 0;
+	assert_int_equal(wal_open(&wal, &config, &report, NULL), 0);
+	assert_true(file_syncs > 0 && directory_syncs > 0);
 	wal_close(wal);
 	unit_dir_remove(&dir);
 }

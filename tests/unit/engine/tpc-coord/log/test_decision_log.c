@@ -492,3 +492,15 @@ static void test_decision_log__a_compaction_does_not_disturb_a_session_that_is_o
 	session_close(session);
 	remove_log();
 }
+
+static void test_decision_log__closing_syncs_an_epoch_that_no_other_sync_has_covered(void **state)
+{
+	(void)state;
+	create_log();
+	(void)decision_log_number(decisions);
+	full_disk_at_call(1);
+	close_log();
+	assert_int_equal(full_disk_calls_left, 0);
+	open_log();
+	remove_log();
+}
