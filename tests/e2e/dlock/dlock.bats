@@ -354,6 +354,21 @@ late_waiter()
 	on_each_store late_waiter
 }
 
+# bats test_tags=slow,ci
+@test "dlock: a lease that a slow store has granted is renewed before the command starts" {
+	local started_ms
+
+	needs_strace
+	export HOLDFAST_STORE=local:$PWD/store.db
+	dlock "$k" -- true
+	started_ms=$(uptime_ms)
+	strace -o trace -P "$PWD/store.db-wal" -e inject=pwrite64:delay_enter=3100000:when=1 \
+		dlock -n -T 9s "$k" -- sh -c 'echo "$DLOCK_DEADLINE" >deadline'
+	grep -q DELAYED trace
+	# The deadline is a fifth of the TTL before the end of the lease.
+	assert_compare "$(cat deadline)" -ge $((started_ms + 3000 + 7200))
+}
+
 lease_fd()
 {
 	local holder status=0
