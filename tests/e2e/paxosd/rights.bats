@@ -55,6 +55,14 @@ teardown()
 	run -64 paxosctl user get jobs --role root
 }
 
+@test "paxosctl bench: the watch workload needs permission only for its own keys" {
+	start --data d
+	paxosctl user add root --role root <<<secret
+	paxosctl user add load --allow-prefix bench/ <<<other
+	paxosctl auth enable
+	HOLDFAST_USER=load:other paxosctl bench watch --clients 2 --count 40
+}
+
 @test "paxosd: the key authenticates members, but does not admit remote clients" {
 	local elsewhere
 

@@ -10,6 +10,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "client/store.h"
 #include "os/clock.h"
 
 #include "base/banned.h"
@@ -91,6 +92,7 @@ int load_watch_open(struct load_watch **out, struct bench_load *l, struct err *e
 	uint64_t count = l->config->clients, end_ms = clock_now_ms() + OPEN_MS;
 	Api__WatchCreateRequest create = API__WATCH_CREATE_REQUEST__INIT;
 	Api__WatchRequest request = API__WATCH_REQUEST__INIT;
+	struct buf end = BUF_INIT(LIMIT_NAME_BYTES);
 
 	*out = w;
 	w->load = l;
@@ -100,9 +102,9 @@ int load_watch_open(struct load_watch **out, struct bench_load *l, struct err *e
 	request.request_union_case = API__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST;
 	request.create_request = &create;
 	create.key = message_bytes(span_str(l->config->prefix));
-	/* Watch all keys from the prefix onward, which includes those of the load. */
-	create.range_end = message_bytes(SPAN_LITERAL("\0"));
+	create.range_end = message_bytes(store_prefix(span_str(l->config->prefix), &end).end);
 	message_write(&w->body, &request.base);
+	buf_release(&end);
 	/* Start one stream per client, spread over the servers. */
 	for (uint64_t i = 0; i < count; i++) {
 		struct watch_stream *s = &w->streams[i];
