@@ -5,10 +5,12 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/member
+load ../../lib/late_proxy
 
 teardown()
 {
 	kill_all
+	end_jobs
 }
 
 @test "clients: a command inherits the store password only with --pass-credentials" {
@@ -61,6 +63,22 @@ teardown()
 	paxosctl user add load --allow-prefix bench/ <<<other
 	paxosctl auth enable
 	HOLDFAST_USER=load:other paxosctl bench watch --clients 2 --count 40
+}
+
+@test "paxosctl decide: a denial after a lost response leaves the outcome unknown" {
+	local proposer code=0
+
+	start --data d
+	paxosctl user add root --role root <<<secret
+	start_late_proxy "$HOLDFAST_STORE"
+	late_rule lose /v3/kv/txn 0 1000000
+	paxosctl decide --store "$late_url" --store-timeout 1m name mine 3>&- 4>&- &
+	proposer=$!
+	wait_until 60 paxosctl decide name
+	paxosctl auth enable
+	late_reset
+	wait "$proposer" || code=$?
+	assert_equal "$code" 120
 }
 
 @test "paxosd: the key authenticates members, but does not admit remote clients" {

@@ -68,8 +68,8 @@ enum exit_code write_once_propose(const struct write_once *once, struct store *s
 		result = propose_once(s, key, value, &reply, &err);
 		may_have_written = may_have_written || result == STORE_UNKNOWN;
 	} while (is_in_doubt(result, may_have_written) && clock_now_ms() < end_ms);
-	if (may_have_written && result == STORE_UNAVAILABLE)
-		result = STORE_UNKNOWN; /* "unavailable" would promise that nothing was written */
+	if (may_have_written && result != STORE_DONE)
+		result = STORE_UNKNOWN; /* any other failure would imply that nothing was written */
 	code = store_report_answer(result, &err);
 	if (code == EXIT_YES && reply.item_count == 0) {
 		log_error("decide: the store did not return the value");
