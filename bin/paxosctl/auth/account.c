@@ -28,8 +28,8 @@ enum exit_code account_run(const struct account_action *actions, const struct op
 	return code;
 }
 
-enum exit_code account_request(struct account *a, struct etcd_call call,
-			       const ProtobufCMessage **out)
+static enum exit_code request(struct account *a, struct etcd_call call,
+			      const ProtobufCMessage **out)
 {
 	struct endpoints_response answer;
 	struct endpoints *cluster = NULL;
@@ -45,12 +45,18 @@ enum exit_code account_request(struct account *a, struct etcd_call call,
 	return code;
 }
 
+enum exit_code account_read(struct account *a, struct etcd_call call, const ProtobufCMessage **out)
+{
+	call.kind = ETCD_READ;
+	return request(a, call, out);
+}
+
 enum exit_code account_change(struct account *a, struct etcd_call call)
 {
 	const ProtobufCMessage *answer;
 
 	call.kind = ETCD_WRITE;
-	return account_request(a, call, &answer);
+	return request(a, call, &answer);
 }
 
 void account_print(struct account *a, const char *field, char *const *names, size_t count)

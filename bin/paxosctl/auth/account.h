@@ -33,13 +33,12 @@ enum exit_code account_run(const struct account_action *actions, const struct op
 			   struct account *a, struct opt_operands operands);
 
 /*
- * Send a request. Return EXIT_YES with the response in *out, allocated in a->arena, or print an
- * error and return its exit status.
+ * Send a request that changes nothing. Return EXIT_YES with the response in *out, allocated in
+ * a->arena, or print an error and return its exit status.
  */
-enum exit_code account_request(struct account *a, struct etcd_call call,
-			       const ProtobufCMessage **out);
+enum exit_code account_read(struct account *a, struct etcd_call call, const ProtobufCMessage **out);
 
-/* Like account_request, but for a write whose response is not needed. */
+/* Like account_read, but for a write whose response is not needed. */
 enum exit_code account_change(struct account *a, struct etcd_call call);
 
 /* Print each name on its own line. field is the name of the JSON field. */

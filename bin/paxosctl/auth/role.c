@@ -95,7 +95,7 @@ static enum exit_code list(struct account *a)
 	Api__AuthRoleListRequest request = API__AUTH_ROLE_LIST_REQUEST__INIT;
 	struct etcd_call call = ETCD_CALL("/v3/auth/role/list", auth_role_list, request);
 	const ProtobufCMessage *answer;
-	enum exit_code code = account_request(a, call, &answer);
+	enum exit_code code = account_read(a, call, &answer);
 
 	if (code == EXIT_YES) {
 		const Api__AuthRoleListResponse *all = (const Api__AuthRoleListResponse *)answer;
@@ -124,7 +124,7 @@ static enum exit_code get(struct account *a)
 	enum exit_code code;
 
 	request.role = a->words[0];
-	code = account_request(a, call, &answer);
+	code = account_read(a, call, &answer);
 	if (code == EXIT_YES) {
 		const Api__AuthRoleGetResponse *role = (const Api__AuthRoleGetResponse *)answer;
 

@@ -192,7 +192,7 @@ static enum exit_code get(struct account *a)
 	enum exit_code code;
 
 	request.name = a->words[0];
-	code = account_request(a, call, &answer);
+	code = account_read(a, call, &answer);
 	if (code == EXIT_YES) {
 		const Api__AuthUserGetResponse *user = (const Api__AuthUserGetResponse *)answer;
 
@@ -206,7 +206,7 @@ static enum exit_code list(struct account *a)
 	Api__AuthUserListRequest request = API__AUTH_USER_LIST_REQUEST__INIT;
 	struct etcd_call call = ETCD_CALL("/v3/auth/user/list", auth_user_list, request);
 	const ProtobufCMessage *answer;
-	enum exit_code code = account_request(a, call, &answer);
+	enum exit_code code = account_read(a, call, &answer);
 
 	if (code == EXIT_YES) {
 		const Api__AuthUserListResponse *all = (const Api__AuthUserListResponse *)answer;
@@ -284,7 +284,7 @@ static enum exit_code status(struct account *a)
 	Api__AuthStatusRequest request = API__AUTH_STATUS_REQUEST__INIT;
 	struct etcd_call call = ETCD_CALL("/v3/auth/status", auth_status, request);
 	const ProtobufCMessage *answer;
-	enum exit_code code = account_request(a, call, &answer);
+	enum exit_code code = account_read(a, call, &answer);
 	struct row row;
 
 	if (code == EXIT_YES) {

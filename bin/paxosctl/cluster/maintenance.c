@@ -21,6 +21,8 @@ static enum exit_code request_alarms(struct endpoints *cluster, const Api__Alarm
 	struct err err;
 
 	call.arena = arena;
+	if (request->action == API__ALARM_REQUEST__ALARM_ACTION__GET)
+		call.kind = ETCD_READ;
 	result = endpoints_request(cluster, &call, &answer, &err);
 	*out = (const Api__AlarmResponse *)answer.message;
 	return store_report_answer(result, &err);

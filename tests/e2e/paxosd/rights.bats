@@ -81,6 +81,16 @@ teardown()
 	assert_equal "$code" 120
 }
 
+# bats test_tags=slow
+@test "paxosctl: a query of accounts or alarms that gets no response has no unknown outcome" {
+	start --data d
+	start_late_proxy "$HOLDFAST_STORE"
+	late_rule lose /v3/ 0 1000000
+	run -69 paxosctl user list --store "$late_url" --store-timeout 1s
+	run -69 paxosctl alarm --store "$late_url" --store-timeout 1s
+	run -120 paxosctl role add new --store "$late_url" --store-timeout 1s
+}
+
 @test "paxosd: the key authenticates members, but does not admit remote clients" {
 	local elsewhere
 
