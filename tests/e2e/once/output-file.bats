@@ -260,3 +260,12 @@ with_replaced_input()
 	wait "${pids[@]}"
 	assert_file_is n $((successes + 4))
 }
+
+# bats test_tags=slow
+@test "once try -o: a background process may keep standard error open, also with --idle-limit" {
+	run once try -o out/file --idle-limit 1h \
+		-c 'tail -f /dev/null >/dev/null 3>&- 4>&- & echo $! >pid; echo whole' </dev/null
+	kill "$(<pid)"
+	assert_status 0
+	assert_equal "$(<out/file)" whole
+}
