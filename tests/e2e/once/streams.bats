@@ -243,10 +243,11 @@ is_refused()
 }
 
 # bats test_tags=slow
-@test "streams: a value that a background process may still extend is not stored" {
+@test "streams: a value that a background process may still extend is not used" {
 	runbook <<-'END'
 		start='tail -f /dev/null 3>&- 4>&-'
-		x=$(once step a --value -c "$start >/dev/null & echo \$! >a.pid; echo whole") || exit
+		quiet="$start >/dev/null"
+		x=$(once step a --value -c "$quiet & echo \$! >a.pid; echo whole") || exit
 		y=$(once step b --value -c "$start & echo \$! >b.pid; echo part") || exit
 		once step c -- act "$x-$y"
 	END
@@ -254,6 +255,11 @@ is_refused()
 	kill "$(<a.pid)" "$(<b.pid)"
 	assert_status 74
 	steps_are a:done b:done
+	call 74
+	# The operator needs the output so far to find the value.
+	run bash -c 'once show r b 2>shown'
+	assert_status 1
+	grep -qx part shown
 	once mark r b --note checked --result supplied
 	call 0
 	effects_are whole-supplied
