@@ -136,3 +136,25 @@ rejects()
 		assert_status 74
 	done
 }
+
+@test "pitfalls: Ctrl-C on a pipeline does not submit its partial input as a job" {
+	local server=unix:socket caller
+
+	serve -m store='sh -c "cat >part && mv part stored"'
+	mkfifo pipe
+	env --default-signal=INT rpc call --detach "$server" store <pipe >id 3>&- &
+	caller=$!
+	pids+=("$caller")
+	exec 8>pipe
+	seq 100000 >&8 # more than the pipe holds, so the client is reading when this returns
+	wait_until 30 eval 'rpc stat "$server" | grep -qx "connections.2"'
+	# The client finds the signal and the end of its input at the same time.
+	kill -STOP "$caller"
+	kill -INT "$caller"
+	exec 8>&-
+	kill -CONT "$caller"
+	wait "$caller" || status=$?
+	assert_status 130
+	assert_no_output cat id
+	assert_no_output rpc jobs "$server"
+}
