@@ -148,7 +148,10 @@ push_body()
 	assert_equal "$(tail -n 1 reply)" "rpc: job $job exited with status 3"
 	bearer e --http1.0 -d '{"size":2000000,"status":3}'
 	assert_reply 500 'rpc: the output was truncated'
-	assert_equal "$(xargs <runs)" 'a b c d e'
+	bearer f --http1.0 -d '{"size":2000000,"status":0}'
+	assert_reply 500 'rpc: the output was truncated'
+	grep -qi '^Rpc-Exit-Status: 0' headers
+	assert_equal "$(xargs <runs)" 'a b c d e f'
 }
 
 @test "webhooks: a reply is broken off if output is cut off while it is still flowing" {

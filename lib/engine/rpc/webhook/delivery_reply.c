@@ -212,13 +212,16 @@ static void send_result(struct reply *r, const struct job_info *job)
 {
 	struct err state;
 	unsigned status = describe_job(job, &state);
+	bool is_incomplete = r->is_truncated || job->end.is_cut;
 
-	if (r->is_truncated || job->end.is_cut)
+	if (is_incomplete)
 		buf_add_str(&r->held, "\nrpc: the output was truncated\n");
 	else if (status != 200 && r->lacks_final_newline)
 		buf_add_char(&r->held, '\n');
 	if (status != 200)
 		buf_addf(&r->held, "rpc: %s\n", state.text);
+	else if (is_incomplete)
+		status = 500;
 	if (!r->is_streaming) {
 		set_headers(r, job);
 		http_reply_buf(r->request, status, text_type, &r->held);
@@ -226,7 +229,7 @@ static void send_result(struct reply *r, const struct job_info *job)
 	}
 	send_piece(r, buf_span(&r->held));
 	/* The stream has begun with status 200, so only an abort can still signal a failure. */
-	if (status == 200 && !job->end.is_cut)
+	if (status == 200)
 		http_stream_end(r->request);
 	else
 		http_stream_abort(r->request);
