@@ -53,7 +53,8 @@ fail_deploy()
 	assert_no_output rpc jobs -k ci.key "$server"
 	for verb in jobs attach cancel rerun; do
 		run -66 rpc "$verb" -k ops.key "$server" "$other"
-		run -66 rpc "$verb" -k ci.key "$server" "$job"
+		run -66 --separate-stderr rpc "$verb" -k ci.key "$server" "$job"
+		assert_stderr_has "hint: rpc jobs --key-file ci.key $server"
 	done
 	assert_equal "$(wc -l <runs)" 1
 }
