@@ -170,14 +170,31 @@ static int check_authentication(const struct serve_config *c, const struct tls_o
 		       tls_client_auth_names[c->client_auth]);
 }
 
-/* This is not an error, because a reload that revokes a key must not fail for it. */
-static void warn_of_missing_keys(const struct method *m, const struct shared_keys *keys)
+/*
+ * Refuse a grant for a kind of caller that this server cannot authenticate. A single missing key
+ * causes only a warning, because a reload that revokes a key must not fail for it.
+ */
+static int check_grants(const struct method *m, const struct config_sections *sections,
+			const struct shared_keys *keys, bool verifies_certificates, struct err *err)
 {
-	for (size_t i = 0; i < m->grant_count; i++)
-		if (m->grants[i].kind == CALLER_KEY &&
-		    !shared_keys_have(keys, m->grants[i].name + strlen("key:")))
-			log_warning("%s allows %s, but there is no such key", m->name,
-				    m->grants[i].name);
+	const struct config_section *s =
+		config_sections_find(sections, &method_section, span_str(m->name));
+
+	for (const struct method_grant *g = m->grants; g < m->grants + m->grant_count; g++) {
+		const char *setting = g->is_operator ? "operator" : "allow";
+
+		if (g->kind == CALLER_CERTIFICATE && !verifies_certificates)
+			return config_section_error(s, setting, err,
+						    "%s requires --tls-cert and --tls-ca", g->name);
+		if (g->kind != CALLER_KEY || shared_keys_have(keys, g->name + strlen("key:")))
+			continue;
+		if (keys->count == 0)
+			return config_section_error(s, setting, err,
+						    "%s requires a [key %s] section", g->name,
+						    g->name + strlen("key:"));
+		log_warning("%s allows %s, but there is no such key", m->name, g->name);
+	}
+	return 0;
 }
 
 /*
@@ -185,7 +202,8 @@ static void warn_of_missing_keys(const struct method *m, const struct shared_key
  * keys or the certificate, if there are any.
  */
 static int load_credentials(struct serve_resources *out, const struct serve_config *c,
-			    const struct shared_keys *keys, struct err *err)
+			    const struct config_sections *sections, const struct shared_keys *keys,
+			    struct err *err)
 {
 	const bool has_key = keys->count > 0;
 	const struct tls_credentials_config tls = {
@@ -201,15 +219,10 @@ static int load_credentials(struct serve_resources *out, const struct serve_conf
 
 	if (r == 0 && !has_key)
 		r = check_authentication(c, &tls.files, err);
+	for (const struct method *m = out->methods.first; r == 0 && m != NULL; m = m->next)
+		r = check_grants(m, sections, keys, asks_for_certificates(c, &tls.files), err);
 	if (r < 0)
 		return r;
-	if (methods_have_grant(&out->methods, CALLER_CERTIFICATE) &&
-	    !asks_for_certificates(c, &tls.files))
-		return err_set(err, -EINVAL, "allow=cert:NAME requires --tls-cert and --tls-ca");
-	if (methods_have_grant(&out->methods, CALLER_KEY) && !has_key)
-		return err_set(err, -EINVAL, "allow=key:NAME requires a [key NAME] section");
-	for (const struct method *m = out->methods.first; m != NULL; m = m->next)
-		warn_of_missing_keys(m, keys);
 	config_search_warn_of_unused_crl(tls.files, tls.client_auth);
 	return has_key || tls.files.cert != NULL ? tls_credentials_open(&out->tls, &tls, err) : 0;
 }
@@ -262,7 +275,7 @@ static int load(struct serve_resources *out, const struct serve_config *c,
 			"rpc.conf");
 	r = shared_keys_list(&keys, &c->key_files, sections, err);
 	if (r == 0)
-		r = load_credentials(out, c, &keys, err);
+		r = load_credentials(out, c, sections, &keys, err);
 	shared_keys_release(&keys);
 	return r < 0 ? r : load_webhooks(out, c, sections, err);
 }

@@ -121,6 +121,6 @@ open_idle()
 		rpc.conf:2: [key a]: file is missing|[key a]
 		rpc.conf:2: [key *]: a key's name may contain only|[key *];file = a
 		--insecure cannot be combined with|insecure = yes;[key a];file = a
-		allow=key:NAME requires|insecure = yes;[method m];command = true;allow = key:a
+		conf:5: [method m]: key:a|insecure=yes;[method m];command=true;allow=key:a
 	END
 }

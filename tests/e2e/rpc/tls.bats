@@ -139,7 +139,7 @@ serve_openssl()
 		requires --insecure|--tls-ca ca.pem --tls-client-auth optional
 		requires --insecure|--tls-ca ca.pem --tls-client-auth none
 		cannot be combined with required client certificates|--tls-ca ca.pem --insecure
-		allow=cert:NAME requires|--insecure --config $BATS_TEST_TMPDIR/b.conf
+		requires --tls-cert and --tls-ca|--insecure --config $BATS_TEST_TMPDIR/b.conf
 	END
 }
 
