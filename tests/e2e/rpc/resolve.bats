@@ -122,6 +122,8 @@ follow_hint()
 	rpc cancel "$server" "$latest"
 	wait "$rerun" || :
 	rpc cancel "$server" "$blocker"
+	run -120 rpc call --no-input --id k "$server" work # the first job may have taken effect
+	assert_output_has "rpc resolve $server $latest done"
 	run -0 rpc resolve "$server" "$latest" 'done'
 	run -0 rpc call --no-input --id k "$server" work
 }

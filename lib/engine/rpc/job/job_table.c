@@ -591,7 +591,11 @@ bool job_is_in_doubt(const struct stored_job *stored)
 void job_refuse_key(struct job_table *t, const struct job_info *job, struct call_refused *why)
 {
 	bool is_definite = job->state == CALL_JOB_CANCELED && job->started_ms == 0;
+	struct stored_job latest;
 
+	/* A canceled rerun says nothing about the job that it was to repeat. */
+	if (is_definite && job_find_key(t, job, &latest) == 0 && job_is_in_doubt(&latest))
+		is_definite = false;
 	(void)err_set(&t->refusal, 0, is_definite ? "job %s was canceled" : "%s", job->id);
 	(void)refusal_set(why, is_definite ? CALL_KEY_FAILED : CALL_KEY_CRASHED, t->refusal.text);
 }
