@@ -127,3 +127,22 @@ follow_hint()
 	run -0 rpc resolve "$server" "$latest" 'done'
 	run -0 rpc call --no-input --id k "$server" work
 }
+
+@test "rpc jobs: a default state directory that cannot be read does not count as empty" {
+	mkdir home
+	STATE_DIRECTORY=$PWD/home/state serve -m ok=true
+	job=$(rpc call --detach --no-input "$server" ok)
+	run -0 rpc attach "$server" "$job"
+	kill "$served"
+	wait "$served"
+	mv home moved
+	ln -s home home # unlike a missing permission, a loop stops root too
+	STATE_DIRECTORY=$PWD/home/state serve -m ok=true
+	run -0 rpc call --no-input "$server" ok
+	run -69 rpc jobs "$server"
+	assert_output_has 'cannot use the state directory'
+	run -69 rpc attach "$server" "$job"
+	rm home
+	mv moved home
+	run -0 rpc attach "$server" "$job"
+}

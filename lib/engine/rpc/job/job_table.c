@@ -407,13 +407,21 @@ static bool refuse_lookup(int64_t error, struct call_refused *why)
 	return refusal_set(why, CALL_NO_STORE, "the server cannot read the record of the job");
 }
 
+/* Set *why for an error of job_store_open, which t->refusal describes, and return false. */
+static bool refuse_for_store(struct job_table *t, int error, struct call_refused *why)
+{
+	bool is_temporary = error == -EBUSY || error == -ENOSPC;
+
+	return refusal_set_error(why, is_temporary ? CALL_BUSY : CALL_NO_STORE, &t->refusal);
+}
+
 bool job_table_is_available(struct job_table *t, struct call_refused *why)
 {
 	int r = t->is_draining && t->is_locked_out ? -EBUSY : job_store_open(t, false, &t->refusal);
 
 	if (r == 0 || r == -ENOENT)
 		return true;
-	return refusal_set_error(why, CALL_BUSY, &t->refusal);
+	return refuse_for_store(t, r, why);
 }
 
 bool job_table_find(struct job_table *t, const struct caller *caller, struct span id,
@@ -778,7 +786,6 @@ static bool is_admitted(struct job_table *t, const struct job_request *request,
 {
 	const struct call_start *start = request->start;
 	const bool may_create = true;
-	bool is_temporary;
 	int r;
 
 	if (t->is_draining)
@@ -798,8 +805,7 @@ static bool is_admitted(struct job_table *t, const struct job_request *request,
 			   "hint", t->refusal.hint);
 	t->has_warned = true;
 	job_table_wake(t, JOB_WAKE_NOW); /* to retry a lock that another server holds */
-	is_temporary = r == -EBUSY || r == -ENOSPC;
-	return refusal_set_error(why, is_temporary ? CALL_BUSY : CALL_NO_STORE, &t->refusal);
+	return refuse_for_store(t, r, why);
 }
 
 static bool may_rerun(const struct job_info *info, struct call_refused *why)
@@ -1010,7 +1016,7 @@ int job_table_open(struct job_table **out, const struct job_table_config *config
 {
 	struct job_table *t = mem_alloc(sizeof(*t));
 	uint8_t id[JOB_STATE_ID_BYTES / 2];
-	bool is_created_later;
+	bool is_opened_later;
 	int r;
 
 	*t = (struct job_table){ .config = *config,
@@ -1026,12 +1032,13 @@ int job_table_open(struct job_table **out, const struct job_table_config *config
 	random_fill(id, sizeof(id));
 	hex_encode(span_of(id, sizeof(id)), t->new_state_id);
 	r = job_store_open(t, config->is_required, &t->refusal);
-	is_created_later = r == -ENOENT && !config->is_required; /* by the first job */
+	/* Plain calls need no directory, so a missing or unreachable one is tried again on use. */
+	is_opened_later = !config->is_required && (r == -ENOENT || access(t->dir, F_OK) < 0);
 	if (r == -EBUSY && config->waits_for_lock) { /* another server has the directory */
 		DAEMON_LOG(config->log, WARNING, "job", "waiting for the state directory",
 			   "directory", t->dir);
 		job_table_wake(t, JOB_WAKE_NOW);
-	} else if (r < 0 && !is_created_later) {
+	} else if (r < 0 && !is_opened_later) {
 		(void)err_copy(err, r, &t->refusal);
 		job_table_free(t);
 		return r;
