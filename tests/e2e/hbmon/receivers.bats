@@ -417,7 +417,8 @@ backup()
 	assert_output_has 'HTTP status 407: bad *** in Basic ***'
 	configure '[receiver r]' 'type = webhook' 'url = http://hooks.invalid/'
 	for scheme in http:// ''; do
-		http_proxy="${scheme}me:s3cret-word@127.0.0.1:$port" run_tool hbmon test-alert --config conf
+		http_proxy="${scheme}me:s3cret-word@127.0.0.1:$port" \
+			run_tool hbmon test-alert --config conf
 		assert_output_has 'HTTP status 407: bad *** in Basic ***'
 	done
 }

@@ -81,7 +81,7 @@ teardown()
 	assert_equal "$code" 120
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "paxosctl: a query of accounts or alarms that gets no response has no unknown outcome" {
 	start --data d
 	start_late_proxy "$HOLDFAST_STORE"

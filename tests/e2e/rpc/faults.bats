@@ -204,7 +204,7 @@ memory_kib()
 @test "rpc: a call without a key does not succeed if a shutdown has signaled its command" {
 	local client guard status=0
 
-	printf '%s\n' 'trap "exit 0" TERM' 'echo $$ >pid' 'while :; do sleep 0.05; done' >work
+	printf '%s\n' 'tail -f /dev/null & trap "kill $!; exit 0" TERM' 'echo $$ >pid' wait >work
 	serve -m 'work=sh work' -m ok=true
 	rpc call --no-input "$server" work 3>&- &
 	client=$!
