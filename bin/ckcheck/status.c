@@ -13,6 +13,8 @@
 
 #include "base/assert.h"
 #include "base/limit.h"
+#include "base/mem.h"
+#include "base/path.h"
 #include "cli/row.h"
 #include "engine/ckcheck/manifest/manifest_tree.h"
 #include "engine/ckcheck/scan/sidecars.h"
@@ -206,12 +208,47 @@ static enum exit_code report_into_file(const struct status_config *c, struct opt
 	return r < 0 ? exit_not_written(r) : code;
 }
 
+/* Return whether `path` is the file `name` in the directory. */
+static bool is_file_in(const char *path, const char *directory, const char *name)
+{
+	char *file = path_join(span_str(directory), span_str(name));
+	const bool is_same = sidecars_are_same(path, file);
+
+	mem_free(file);
+	return is_same;
+}
+
+/* Return whether c->output is the manifest, one of its sidecars, a backup copy, or the key. */
+static bool is_output_in_use(const struct status_config *c, const char *manifest)
+{
+	char *usual_state = sidecars_path(manifest, SIDECAR_STATE);
+	char *usual_recovery = sidecars_path(manifest, SIDECAR_RECOVERY);
+	const char *recovery = c->recovery != NULL ? c->recovery : usual_recovery;
+	struct sidecars own = { .count = 0 };
+	struct stat st;
+	bool is_used;
+
+	sidecars_add_manifest(&own, manifest);
+	sidecars_add_state(&own, c->state != NULL ? c->state : usual_state);
+	if (c->check.hmac != NULL)
+		sidecars_add(&own, c->check.hmac);
+	is_used = sidecars_has_name(&own, c->output) ||
+		  is_file_in(c->output, recovery, RECOVERY_MANIFEST_COPY) ||
+		  is_file_in(c->output, recovery, RECOVERY_STATE_COPY);
+	if (subtree_stat(&subtree_own, c->output, &st) == 0)
+		is_used |= sidecars_has(&own, &st);
+	mem_free(usual_state);
+	mem_free(usual_recovery);
+	return is_used;
+}
+
 static enum exit_code status_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	const struct status_config *c = config;
 
-	if (c->output != NULL && sidecars_are_same(c->output, operands.items[0])) {
-		log_error("--output: %s is the manifest itself", c->output);
+	if (c->output != NULL && is_output_in_use(c, operands.items[0])) {
+		log_error_hint(LOG_TEXT("--output: %s belongs to the archive", c->output),
+			       "choose another name for the report");
 		return EXIT_USAGE;
 	}
 	if (c->format == FORMAT_NAGIOS)

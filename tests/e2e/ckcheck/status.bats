@@ -67,6 +67,25 @@ in_days()
 	run -64 ckcheck status --json --prometheus S
 }
 
+@test "ckcheck status: --output refuses the archive's own files" {
+	local f
+
+	make_archive
+	cp S.state other
+	echo secret >key
+	ln -s S.state link
+	cp -a S.state before
+	for f in S.state ./S.state.{log,new,lock} S.previous S.recovery/{manifest,state} link; do
+		run -64 ckcheck status --prometheus -o "$f" S
+		assert_output_has "--output: $f belongs to the archive"
+	done
+	run -64 ckcheck status --state other -o other S
+	run -64 ckcheck status --state other -o S.state S
+	run -64 ckcheck status --hmac key -o key S
+	cmp S.state before
+	ckcheck status --prometheus -o S.prom S
+}
+
 @test "ckcheck status: a corrupt file is critical until it is repaired" {
 	make_archive
 	rot p/b
