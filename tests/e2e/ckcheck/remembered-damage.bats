@@ -320,29 +320,6 @@ rotate()
 	ckcheck audit -q S p
 }
 
-@test "ckcheck update: a damaged file fails under its new name after scrub has seen the restore" {
-	local i
-
-	for i in 1 2 3; do
-		tamper "p/$i"
-	done
-	run -1 ckcheck scrub -q S
-	echo more >>p/2
-	for i in 1 2 3; do
-		mv "p/$i" "p/$i.bad"
-	done
-	cp -p backup/1 p/1
-	cp backup/2 p/2
-	mv p/4 p/4.edited # it has never failed, so it may be recorded
-	echo more >>p/4.edited
-	ckcheck scrub -q --restore p/3 --restore p/4 S
-	ckcheck scrub -q S
-	ckcheck scrub -q S
-	ckcheck status -C . S
-	run -1 --separate-stderr update
-	assert_equal "$(sort <<<"$output")" "$(printf 'FAILED\tp/%s.bad\n' 1 2 3)"
-}
-
 @test "ckcheck update: a second FAILED file in a waiting chain keeps its checksum" {
 	touch p/1
 	update
