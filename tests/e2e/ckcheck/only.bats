@@ -92,3 +92,27 @@ make_archive()
 	run -1 --separate-stderr ckcheck scrub -q --only p/a/1 S
 	assert_output_is $'EDITED\tp/a/1'
 }
+
+@test "ckcheck: check --only reports a missing file whose name is spelled for Windows or BagIt" {
+	mkdir -p d 'data/5%'
+	touch bagit.txt
+	for file in {d,data/5%}/{a,b} 'd\c'; do echo "$file" >"$file"; done
+	sha256sum d/* | tr / '\134' >S
+	sha256sum 'd\c' >>S
+	ckcheck sum -r -o manifest-sha256.txt data
+	rm d/b data/5%/b
+	run_tool ckcheck check --only d S
+	assert_status 1
+	assert_output_is $'OK\td/a\nMISSING\td\\\\b'
+	run_tool ckcheck check -q --only data/5% manifest-sha256.txt
+	assert_status 1
+	assert_output_is $'MISSING\tdata/5%25/b'
+}
+
+@test "ckcheck: check --only accepts the spelling of the manifest, even if the path differs" {
+	mkdir d
+	echo a >d/a
+	sha256sum d/a | tr / '\134' >S
+	run -0 ckcheck check --only 'd\a' S
+	[ "$output" = $'OK\td/a' ]
+}

@@ -142,6 +142,22 @@ bool entry_name_select(struct entry_selection *s, struct span name)
 	return is_selected;
 }
 
+bool entry_name_select_missing(struct entry_selection *s, const struct subtree *tree,
+			       struct span name)
+{
+	struct buf other = BUF_INIT(SIZE_MAX);
+	struct span converted;
+	bool is_selected;
+
+	if (s->paths->count == 0)
+		return false;
+	converted = entry_name_alternative(name, &other);
+	is_selected = !span_equal(converted, name) && !exists(tree, name) &&
+		      entry_name_select(s, converted);
+	buf_release(&other);
+	return is_selected;
+}
+
 bool entry_name_check_selection(const struct entry_selection *s, const char *verb)
 {
 	bool is_complete = true;

@@ -56,6 +56,13 @@ struct entry_selection {
 bool entry_name_select(struct entry_selection *s, struct span name);
 
 /*
+ * Like entry_name_select, for the alternative spelling of a name that entry_name_on_disk has left
+ * unconverted because its file is missing. Return false if `name` exists in `tree`.
+ */
+bool entry_name_select_missing(struct entry_selection *s, const struct subtree *tree,
+			       struct span name);
+
+/*
  * Return whether every path has selected a name. Otherwise log that it is not possible to `verb`
  * the other paths.
  */
