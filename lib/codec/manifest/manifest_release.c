@@ -75,6 +75,21 @@ static bool parse_entry(struct span line, struct manifest_entry *e)
 	return e->name.len > 0;
 }
 
+/* Return whether a line starts with "HEX" or "ALG:HEX", and is not an entry of a Release file. */
+static bool is_other_entry(struct span line)
+{
+	const struct span field = field_of(line);
+	struct span rest = line, digits;
+	struct manifest_entry entry;
+
+	if (parse_entry(line, &entry) || !span_word(&rest, &digits))
+		return false;
+	if (manifest_alg_of_tag(field) != 0)
+		digits = span_from(digits, field.len + 1);
+	return span_trim(rest).len > 0 && manifest_digest_parse(digits, &entry) &&
+	       entry.digest_size >= digest_alg(DIGEST_MD5)->size;
+}
+
 bool manifest_release_skip(struct manifest_reader *r, struct span line)
 {
 	struct manifest_entry entry;
@@ -87,7 +102,7 @@ bool manifest_release_skip(struct manifest_reader *r, struct span line)
 		if (!starts_release(line))
 			return false; /* not one of the standard fields */
 	}
-	if (r->has_entry && !r->is_release)
+	if (!r->is_release && (r->has_entry || is_other_entry(line)))
 		return false; /* the fields were only a preamble of another format */
 	r->has_fields = true;
 	field = field_of(line);

@@ -392,3 +392,16 @@ corrupt()
 		run -1 ckcheck pipe "$digest" </dev/null
 	done
 }
+
+@test "ckcheck: a preamble that resembles a Release file hides no checksum lines" {
+	echo a >a
+	echo b >b
+	line=$(sha256sum b)
+	echo damage >>b
+	for prefix in ' ' sha256:; do
+		printf '%s\n' 'Version: 1' "$prefix$line" "$(sha256sum a)" >S
+		run_tool ckcheck check S
+		assert_status 1
+		assert_output_is $'FAILED\tb\nOK\ta'
+	done
+}
