@@ -37,7 +37,7 @@ static void know_nonce(struct monitor *monitor, uint8_t *frame, size_t size)
 	s = monitor_find(monitor, h.name);
 	if (s == NULL)
 		return;
-	size = monitor_ping(s, h.incarnation, s->peer.changes, ping);
+	size = monitor_ping(s, h.incarnation, monitor_ping_context(s, h.incarnation), ping);
 	fuzz_require(heartbeat_read(&h, span_of(ping, size)) == 0);
 	wire_put_u64(&w, h.number);
 }

@@ -185,6 +185,28 @@ static void test_monitor__replayed_frames_change_nothing(void **state)
 	stop(&w);
 }
 
+/* A sender that is up gets pings too, and its answers cause no change of state. */
+static void test_monitor__a_replayed_pong_does_not_keep_a_dead_sender_up(void **state)
+{
+	struct sender *s;
+	struct world w;
+
+	(void)state;
+	start(&w);
+	live(&w, 7);
+	say(&w, HEARTBEAT_BEAT, 7, 32);
+	say(&w, HEARTBEAT_PONG, 7, hear(&w).number);
+	s = monitor_find(w.monitor, SPAN_LITERAL("web1"));
+	for (unsigned running_ms = 0; running_ms < 30000; running_ms += 10) {
+		fake_clock_advance_ms(10);
+		give(&w, &w.kept[w.count - 1]);
+		if (deadline_at(&s->due) <= clock_now_ms())
+			monitor_tick(s);
+	}
+	assert_int_equal(s->peer.state, PEER_DOWN);
+	stop(&w);
+}
+
 static void replace_key(struct world *w, const char *master_key)
 {
 	keyring_release(&w->keys);
