@@ -314,6 +314,18 @@ load ../../lib/hbmon
 	assert_status 64
 }
 
+@test "hbmon: an sd_notify service that pings its watchdog but never gets ready is hung" {
+	watch
+	cat >service <<-'END'
+		use Socket; socket(S, AF_UNIX, SOCK_DGRAM, 0);
+		$to = sockaddr_un($ENV{NOTIFY_SOCKET} =~ s/^@/\0/r);
+		select(undef, undef, undef, 0.05) while send(S, "WATCHDOG=1", 0, $to);
+	END
+	WATCHDOG_USEC=100000 hbmon send -n web --sd-notify "$monitor" -- perl service 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 has web down hung
+}
+
 @test "hbmon: --sd-notify does not pass its own WATCHDOG_PID to the command" {
 	watch
 	WATCHDOG_USEC=60000000 WATCHDOG_PID=1 hbmon send -n web --sd-notify "$monitor" -- env >seen

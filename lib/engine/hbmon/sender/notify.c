@@ -120,12 +120,10 @@ static bool read_line(struct notify *n, struct span line)
 		n->config.on_notification(n->config.arg, NOTIFY_READY);
 	} else if (span_equal(line, SPAN_LITERAL("WATCHDOG=1"))) {
 		n->has_watchdog = true;
+		if (!n->is_ready)
+			return true; /* as in systemd, the time limit for starting stays in force */
 		restart_watchdog(n, 0);
-		/*
-		 * This ends a hang of a command that is ready. If the command has instead taken too
-		 * long to start, it stays hung until it sends READY=1.
-		 */
-		set_hung(n, n->is_hung && !n->is_ready);
+		set_hung(n, false);
 	} else if (span_equal(line, SPAN_LITERAL("WATCHDOG=trigger"))) {
 		set_hung(n, true);
 	} else if (span_equal(line, SPAN_LITERAL("STOPPING=1"))) {
