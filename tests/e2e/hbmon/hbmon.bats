@@ -86,6 +86,20 @@ load ../../lib/hbmon
 	wait_until 60 is_back web1
 }
 
+@test "hbmon: a paused sender comes back although only its TCP connection works" {
+	needs_program socat
+	watch --detect 500ms
+	port=$(free_port)
+	socat "TCP4-LISTEN:$port,bind=127.0.0.1,fork" "TCP4:$monitor" 3>&- 4>&- &
+	pids+=("$!")
+	monitor=127.0.0.1:$port send web1 --interval 100ms
+	wait_until 60 has web1 up heard
+	kill -STOP "$sender"
+	wait_until 60 grep -qw down events
+	kill -CONT "$sender"
+	wait_until 60 is_back web1
+}
+
 @test "hbmon: heartbeats from before a large forward step of the clock hide no failure" {
 	compile_preload old_clock
 	touch stepped # the kernel's timestamps then seem to be ten years old
