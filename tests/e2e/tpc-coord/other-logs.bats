@@ -90,6 +90,24 @@ lose_coordinator()
 	wait $!
 }
 
+# Run the plan with one retry. Fail if the host was so slow that an attempt timed out instead.
+run_until_lock_wait_ends()
+{
+	local status=0
+
+	tpc-coord run --log log -t 0.5 --retries 1 plan 2>errors || status=$?
+	echo "$status" >status
+	[ "$status" != 124 ]
+}
+
+@test "tpc-coord: an abort after a wait for a locked file is retryable" {
+	lose_coordinator
+	wait_until 120 run_until_lock_wait_ends
+	[ "$(cat status)" = 75 ]
+	grep "retry 1 of 1: .*page: locked by the branch $branch" errors
+	grep 'orphans --list' errors
+}
+
 # follow_hint OPTION: run the forget command with this option that a failing recovery suggests.
 follow_hint()
 {
