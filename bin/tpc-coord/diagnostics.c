@@ -23,7 +23,8 @@ struct diagnostics_warning {
 	size_t count;
 };
 
-static void add_part(struct buf *text, const char *before, struct span part, const char *after)
+static void add_if_present(struct buf *text, const char *before, struct span part,
+			   const char *after)
 {
 	if (part.len > 0)
 		buf_addf(text, "%s%.*s%s", before, (int)part.len, part.data, after);
@@ -31,13 +32,13 @@ static void add_part(struct buf *text, const char *before, struct span part, con
 
 void diagnostics_format(const struct txn_failure *f, struct buf *text)
 {
-	add_part(text, "", f->participant, ": ");
-	add_part(text, "", f->file, ":");
+	add_if_present(text, "", f->participant, ": ");
+	add_if_present(text, "", f->file, ":");
 	if (f->line > 0)
 		buf_addf(text, "%s%" PRIu64 ": ", f->file.len > 0 ? "" : "line ", f->line);
-	add_part(text, "", f->message, "");
-	add_part(text, " (SQLSTATE ", f->sqlstate, ")");
-	add_part(text, "; detail: ", f->detail, "");
+	add_if_present(text, "", f->message, "");
+	add_if_present(text, " (SQLSTATE ", f->sqlstate, ")");
+	add_if_present(text, "; detail: ", f->detail, "");
 }
 
 void diagnostics_log_error(const char *text, struct span hint)
@@ -69,7 +70,8 @@ static bool is_same(const struct diagnostics_warning *w, struct span text, struc
 }
 
 /* Count a repeated warning, or else append it to the list, unless that is full. */
-static void add_text(struct diagnostics *d, const char *name, struct span text, struct span hint)
+static void count_warning(struct diagnostics *d, const char *name, struct span text,
+			  struct span hint)
 {
 	struct diagnostics_warning **at = &d->warnings;
 	size_t count = 0;
@@ -97,9 +99,9 @@ void diagnostics_add_warning(struct diagnostics *d, const char *name,
 	struct txn_failure f = participant_report_copy(report, name, &texts);
 
 	diagnostics_locate(d, &f);
-	f.participant.len = 0;
+	f.participant.len = 0; /* so that the same warning from another participant matches */
 	diagnostics_format(&f, &text);
-	add_text(d, name, buf_span(&text), f.hint);
+	count_warning(d, name, buf_span(&text), f.hint);
 	buf_release(&text);
 	arena_release(&texts);
 }

@@ -101,9 +101,9 @@ enum exit_code parameters_load(const struct parameters_options *options, struct 
 		return EXIT_USAGE;
 	}
 	for (size_t i = 0; code == EXIT_YES && i < options->variables.count; i++)
-		code = add(&l, options->variables.items[i], false);
+		code = add(&l, options->variables.items[i], /* is_literal */ false);
 	for (size_t i = 0; code == EXIT_YES && i < options->literals.count; i++)
-		code = add(&l, options->literals.items[i], true);
+		code = add(&l, options->literals.items[i], /* is_literal */ true);
 	if (code != EXIT_YES)
 		return code;
 	qsort(l.items, l.count, sizeof(l.items[0]), compare_names);

@@ -95,7 +95,7 @@ static void on_swept(void *arg)
 	loop_timer_set(s->next_sweep, s->swept_ms + current_config(s)->every_ms);
 }
 
-/* recover cannot open the log while it is in use here, and a failover can happen at any time. */
+/* Look for branches that a failover has brought back. `recover` cannot open a log in use. */
 static void start_sweep(void *arg)
 {
 	struct serve_context *s = arg;

@@ -34,7 +34,13 @@ static struct store *open_store(const char *url, struct tls_options tls, struct 
 	return decision_store_connect(&store, url, tls, err) < 0 ? NULL : store;
 }
 
-static enum exit_code status_of(enum store_result result)
+/* Open a PostgreSQL or Redis store. Return NULL for no URL, for a cluster, or on failure. */
+static struct store *open_unless_cluster(const char *url, struct tls_options tls, struct err *err)
+{
+	return url == NULL || store_url_is_cluster(url) ? NULL : open_store(url, tls, err);
+}
+
+static enum exit_code status_of_failure(enum store_result result)
 {
 	return result == STORE_DENIED ? EXIT_DENIED : EXIT_UNAVAILABLE;
 }
@@ -60,8 +66,7 @@ bool store_query_check_source(const char *url, const char *log)
 enum exit_code store_query_check_durable(const char *url, struct tls_options tls)
 {
 	struct err err;
-	struct store *store =
-		url == NULL || store_url_is_cluster(url) ? NULL : open_store(url, tls, &err);
+	struct store *store = open_unless_cluster(url, tls, &err);
 	bool can_lose = store != NULL && decision_store_check_durable(store, &err) == STORE_REFUSED;
 
 	store_free(store);
@@ -75,8 +80,7 @@ bool store_query_is_missing(const char *url, struct tls_options tls)
 {
 	struct store_info info;
 	struct err err;
-	struct store *store =
-		url == NULL || store_url_is_cluster(url) ? NULL : open_store(url, tls, &err);
+	struct store *store = open_unless_cluster(url, tls, &err);
 	bool is_missing = store != NULL && store_inspect(store, &info, &err) == STORE_DONE &&
 			  info.revision == 0;
 
@@ -165,11 +169,13 @@ enum exit_code store_query_report(struct span gid, const struct decision_record 
 	return code;
 }
 
+/* An attempt to send the store's decision to the participants of one transaction. */
 struct delivery {
 	const struct store_query_decision *decision;
 	struct out *out; /* NULL prints no result */
-	bool is_reported, is_ended;
-	enum exit_code code;
+	bool is_reported; /* recovery has taken up the transaction, and called report_delivery */
+	bool is_ended; /* every participant has applied the decision */
+	enum exit_code code; /* the status of the printed result */
 };
 
 static enum exit_code report_delivery(void *arg, const struct transaction *t)
@@ -199,8 +205,8 @@ static void deliver(struct delivery *d, const char *id)
 }
 
 /* Finish a decided transaction, and report it. An unfinished rollback gives EXIT_RETRY. */
-static enum exit_code finish(const struct store_query_decision *q, const char *id,
-			     const struct decision_record *record, struct out *out)
+static enum exit_code finish_and_report(const struct store_query_decision *q, const char *id,
+					const struct decision_record *record, struct out *out)
 {
 	struct delivery d = { .decision = q, .out = out, .is_ended = !record->is_unfinished };
 
@@ -242,17 +248,18 @@ static enum exit_code report_record(const struct store_query_name *q,
 	if (!is_overdue(record))
 		return store_query_report(span_str(q->gid), record, q->is_json, out);
 	branch_id_write_transaction(branch, id);
-	return finish(&decision, id, record, out);
+	return finish_and_report(&decision, id, record, out);
 }
 
-static bool is_claimed_by_other(const struct decision_name *name, const char *own_id)
+/* Return whether the name is free, or belongs to the transaction with the ID holder_id. */
+static bool is_free_or_held_by(const struct decision_name *name, const char *holder_id)
 {
 	char id[BRANCH_ID_BYTES + 1];
 
 	if (!name->is_claimed)
-		return false;
+		return true;
 	branch_id_write_transaction(&name->id, id);
-	return strcmp(id, own_id) != 0;
+	return strcmp(id, holder_id) == 0;
 }
 
 /* Complete a release that the log has recorded, but that did not reach the store. */
@@ -301,15 +308,15 @@ static enum store_result find_owner(struct store *store, const struct store_quer
 
 		if (result != STORE_DONE)
 			return result;
-		if (!is_claimed_by_other(name, previous_holder))
+		if (is_free_or_held_by(name, previous_holder))
 			return result; /* the name is free, or the same holder has kept it */
 		/* The holder is own_id, the transaction in the caller's log. */
-		if (!is_claimed_by_other(name, q->own_id) && !q->is_own_released) {
+		if (is_free_or_held_by(name, q->own_id) && !q->is_own_released) {
 			name->is_claimed = false; /* the caller reports its own attempt */
 			return result;
 		}
 		/* The holder is own_id, whose release has reached the log but not the store. */
-		if (!is_claimed_by_other(name, q->own_id))
+		if (is_free_or_held_by(name, q->own_id))
 			result = finish_release(store, &name->id, err);
 		if (result == STORE_DONE) {
 			bool should_wait = name->plan_hash == q->plan_hash && end_ms > now_ms;
@@ -346,7 +353,7 @@ bool store_query_report_name(const struct store_query_name *q, struct out *out,
 	}
 	if (result != STORE_DONE) {
 		log_error_cause(&err, "%s: cannot look up the name in the store", q->gid);
-		*code_out = status_of(result);
+		*code_out = status_of_failure(result);
 	} else if (name.plan_hash != q->plan_hash) {
 		log_error_hint(LOG_TEXT("%s: this name belongs to a transaction with a different "
 					"plan, parameters or source files",
@@ -399,7 +406,7 @@ enum exit_code store_query_abandon(const struct txn_entry *t, uint64_t coordinat
 	mem_free(url);
 	if (result == STORE_UNKNOWN)
 		return EXIT_UNKNOWN;
-	return result == STORE_DONE ? EXIT_YES : status_of(result);
+	return result == STORE_DONE ? EXIT_YES : status_of_failure(result);
 }
 
 /* --- Manual decisions. */
@@ -417,7 +424,7 @@ enum exit_code store_query_resolve(const struct store_query_decision *q, struct 
 	if (code != EXIT_YES) {
 		log_failure(&view.err);
 	} else {
-		code = finish(q, t->id, &t->record, out);
+		code = finish_and_report(q, t->id, &t->record, out);
 		if (code == EXIT_NO || code == EXIT_DEADLINE)
 			code = EXIT_YES; /* the abort was requested */
 	}

@@ -18,14 +18,17 @@ enum {
 	COUNTED_MIN = 5 /* with this many participants, their names no longer fit in a line */
 };
 
-static void start_finishing(struct wait_context *w)
+static void start_grace_period(struct wait_context *w)
 {
 	w->is_finishing = true;
 	loop_timer_set(w->end, loop_now_ms(w->loop) + TRANSACTION_ROLLBACK_MS);
 }
 
-/* An undecided transaction is being aborted at this point, so allow time for its rollbacks. */
-static void on_end(void *arg)
+/*
+ * End the wait when the timeout or the grace period expires. At the timeout, an undecided
+ * transaction is being aborted, so it first gets the grace period for its rollbacks.
+ */
+static void on_timeout(void *arg)
 {
 	struct wait_context *w = arg;
 	enum transaction_outcome outcome = transaction_outcome(w->transaction);
@@ -33,7 +36,7 @@ static void on_end(void *arg)
 	if (w->is_finishing || (outcome != TRANSACTION_OPEN && outcome != TRANSACTION_ABORTED))
 		loop_stop(w->loop);
 	else
-		start_finishing(w);
+		start_grace_period(w);
 }
 
 void wait_notify(struct wait_context *w)
@@ -47,7 +50,7 @@ void wait_notify(struct wait_context *w)
 	if (!session_is_busy(w->session))
 		loop_stop(w->loop);
 	else if (!w->is_finishing)
-		start_finishing(w);
+		start_grace_period(w);
 }
 
 /*
@@ -129,7 +132,7 @@ void wait_for_transaction(struct wait_context *w)
 	uint64_t now_ms = loop_now_ms(w->loop);
 	struct wait_notice notice;
 
-	w->end = loop_timer_new(w->loop, on_end, w);
+	w->end = loop_timer_new(w->loop, on_timeout, w);
 	w->progress = loop_timer_new(w->loop, show_progress, w);
 	loop_timer_set(w->end, now_ms + w->timeout_ms);
 	wait_notice_init(&notice, now_ms);

@@ -167,7 +167,10 @@ static int check_identity(const struct call_records *records, struct err *err)
 }
 
 struct branch_state {
-	bool is_prepared, is_aborted, is_committed, is_mixed;
+	bool is_prepared; /* the list of changes exists, as it also does during the commit */
+	bool is_aborted; /* a rollback has arrived, but may not have finished */
+	bool has_commit_begun; /* and has also finished, unless is_prepared */
+	bool is_mixed; /* possibly only some of the changes were applied */
 };
 
 /* Wait until no other call for the branch is running, and read the state of the branch. */
@@ -187,7 +190,7 @@ static int lock_branch(struct call_records *records, struct branch_state *state,
 		r = found[i] < 0 ? found[i] : 0;
 	*state = (struct branch_state){ .is_prepared = found[0] > 0,
 					.is_aborted = found[1] > 0,
-					.is_committed = found[2] > 0,
+					.has_commit_begun = found[2] > 0,
 					.is_mixed = found[3] > 0 };
 	return r < 0 ? report_calls_error(records, r, err) : 0;
 }
@@ -202,16 +205,21 @@ static bool is_older(int dir_fd, const char *name, uint64_t age_s)
 	       st.st_mtime < (time_t)(clock_wall_ms() / 1000) - (time_t)age_s;
 }
 
+/* Delete the record `name` if it is old, and its branch has ended and expired. Always return 0. */
 static int prune_record(void *arg, int dir_fd, const char *name)
 {
 	const struct call_records *records = arg;
-	char text[BRANCH_ID_BYTES + 1];
+	char id_text[BRANCH_ID_BYTES + 1];
 	struct branch_id id;
 
-	(void)snprintf(text, sizeof(text), "%.*s", (int)strcspn(name, "+"), name);
-	if (branch_id_read(span_str(text), &id) && id.expires_s < clock_wall_ms() / 1000 &&
-	    is_older(dir_fd, name, KEEP_S) && strcmp(text, records->id) != 0 &&
-	    file_stage_is_prepared(records->lists_fd, text) == 0)
+	(void)snprintf(id_text, sizeof(id_text), "%.*s", (int)strcspn(name, "+"), name);
+	if (!branch_id_read(span_str(id_text), &id))
+		return 0; /* the entry is no record of a branch */
+	if (id.expires_s >= clock_wall_ms() / 1000 || !is_older(dir_fd, name, KEEP_S))
+		return 0; /* a late call may still need it */
+	if (strcmp(id_text, records->id) == 0)
+		return 0; /* this call is using it */
+	if (file_stage_is_prepared(records->lists_fd, id_text) == 0)
 		(void)unlinkat(dir_fd, name, 0); /* the next pruning tries again */
 	return 0;
 }
@@ -226,7 +234,7 @@ static void prune(struct call_records *records)
 		return;
 	fd = fd_open_at(records->calls_fd, PRUNED, O_WRONLY | O_CREAT | O_NOFOLLOW, 0600);
 	if (fd >= 0 && futimens(fd, NULL) == 0)
-		(void)!file_tree_each(records->calls_fd, prune_record, records); /* as above */
+		(void)!file_tree_each(records->calls_fd, prune_record, records); /* best effort */
 	fd_release(fd);
 }
 
@@ -315,9 +323,9 @@ static enum txn_answer prepare_locked(struct call_records *records,
 
 	if (lock_branch(records, &state, err) < 0)
 		return state.is_prepared ? TXN_UNKNOWN : TXN_REFUSED;
-	if (state.is_aborted || state.is_committed) {
+	if (state.is_aborted || state.has_commit_begun) {
 		err_set(err, 0, "the branch has already been %s",
-			state.is_committed ? "committed" : "rolled back");
+			state.has_commit_begun ? "committed" : "rolled back");
 		return state.is_prepared ? TXN_UNKNOWN : TXN_REFUSED;
 	}
 	if (state.is_prepared) {
@@ -373,7 +381,7 @@ static enum txn_answer commit_prepared(const struct call_records *records,
 {
 	struct file_commit commit = { .id = records->id,
 				      .directory = "", /* check_identity has checked it */
-				      .is_first = !state->is_committed,
+				      .is_first = !state->has_commit_begun,
 				      .may_have_rebooted = true };
 
 	if (add_marker(records, COMMITTED, err) < 0)
@@ -396,7 +404,7 @@ static enum txn_answer commit_locked(const struct call_records *records,
 	 * Commit again, because the earlier commit may have missed changes without leaving the
 	 * MIXED marker.
 	 */
-	if (state->is_committed && !state->is_mixed)
+	if (state->has_commit_begun && !state->is_mixed)
 		return commit_prepared(records, state, err);
 	if (state->is_mixed) {
 		err_set(err, 0, "only some of the changes were applied");
@@ -424,15 +432,15 @@ enum txn_answer file_hook_commit(const struct file_hook *hook, struct err *err)
 }
 
 /*
- * Roll back a branch whose lock is held. If its commit has begun (is_committed), report a heuristic
- * outcome instead of success.
+ * Roll back a branch whose lock is held. If its commit has begun, report a heuristic outcome
+ * instead of success.
  */
 static enum txn_answer roll_back_locked(const struct call_records *records,
 					const struct branch_state *state, struct err *err)
 {
 	const struct file_stage s = { .dir = records->dir, .id = records->id };
 
-	if (!state->is_committed)
+	if (!state->has_commit_begun)
 		return file_stage_rollback(&s, err);
 	if (!state->is_prepared) {
 		/* The list of prepared changes is gone, so the commit has also finished. */

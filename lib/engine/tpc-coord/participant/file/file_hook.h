@@ -12,7 +12,8 @@
  *	ID+aborted	a rollback has arrived, so a prepare stops or is refused
  *	ID+committed	the commit has begun; if the list of prepared changes is gone,
  *			the commit has also finished
- *	ID+mixed	the commit found that some staged changes were missing
+ *	ID+mixed	the commit found that some staged changes were missing, or a rollback has
+ *			discarded the rest of a commit that had begun
  *
  * These files are deleted once they are 30 days old and the retention period of the transaction is
  * over. All functions block.

@@ -37,6 +37,7 @@ enum {
 	HOOK_LIST_BYTES = 16 << 20
 };
 
+/* One run of the hook's program, or a queued call that waits for its run. */
 struct invocation {
 	struct hook *owner;
 	struct invocation *next, **prev_next; /* prev_next: only among the running calls */
@@ -61,8 +62,8 @@ struct hook {
 	bool has_no_status, has_no_batch; /* the hook lacks these optional verbs */
 	struct invocation *calls; /* running calls */
 	size_t running_count; /* number of running calls, excluding lists */
-	struct invocation *waiting, **last_waiting;
-	size_t waiting_prepares;
+	struct invocation *waiting, **last_waiting; /* the queue of calls, and its final link */
+	size_t waiting_prepares; /* if 0, a rollback need not search the queue for its prepare */
 	struct loop_timer *start_timer; /* starts queued calls */
 };
 
@@ -132,7 +133,10 @@ static void free_invocation(struct invocation *invocation)
 	mem_free(invocation);
 }
 
-/* Only list, status and the batch verbs return data, unless the output is a reason. */
+/*
+ * Return whether the program's output must be kept for evaluation. That applies to list, status and
+ * the batch verbs, and to every call of a hook that prints its reasons.
+ */
 static bool returns_data(const struct invocation *invocation)
 {
 	return invocation->call == NULL || invocation->asks_status ||
@@ -178,8 +182,8 @@ static enum txn_answer reject_answer(struct span word, const char *verb, struct 
 }
 
 /* Interpret the answer word of a call that exited with status 0. */
-static enum txn_answer answer_of(const struct invocation *invocation, struct span word,
-				 struct err *why)
+static enum txn_answer parse_answer(const struct invocation *invocation, struct span word,
+				    struct err *why)
 {
 	enum txn_verb verb = invocation->call->verb;
 	/* The valid words are a range of answers: votes for a prepare, else heuristic outcomes. */
@@ -219,7 +223,7 @@ static void on_end(void *arg, const struct child_result *result)
 	struct span word;
 
 	if (evaluate_exit(invocation, result, &word, &why) == 0)
-		answer = answer_of(invocation, word, &why);
+		answer = parse_answer(invocation, word, &why);
 	if (h->config.prints_reasons && answer != TXN_DONE && invocation->output.size > 1) {
 		/*
 		 * This kind of hook prints the reason for an answer other than yes. Omit the final
@@ -290,8 +294,8 @@ static bool spawn(struct invocation *invocation, struct hook_process_config *con
 	return invocation->process != NULL;
 }
 
-static void launch(struct hook *h, const struct participant_call *call, uint64_t deadline_ms,
-		   bool asks_status);
+static void run_program(struct hook *h, const struct participant_call *call, uint64_t deadline_ms,
+			bool asks_status);
 
 /*
  * Handle the result of `status`. Repeat the commit or rollback only if the branch has not already
@@ -316,7 +320,7 @@ static void on_status(void *arg, const struct child_result *result)
 	free_invocation(invocation);
 	h->running_count--;
 	if (!is_committed && !is_aborted) {
-		launch(h, call, deadline_ms, /* asks_status */ false);
+		run_program(h, call, deadline_ms, /* asks_status */ false);
 		return;
 	}
 	start_waiting(h);
@@ -332,12 +336,12 @@ static void start_call(struct hook *h, const struct participant_call *call, uint
 {
 	bool asks_status = call->attempt > 1 && is_second_phase(call) && !h->has_no_status;
 
-	launch(h, call, deadline_ms, asks_status);
+	run_program(h, call, deadline_ms, asks_status);
 }
 
 /* Run the program for a call, or with asks_status run `status` for the call's branch instead. */
-static void launch(struct hook *h, const struct participant_call *call, uint64_t deadline_ms,
-		   bool asks_status)
+static void run_program(struct hook *h, const struct participant_call *call, uint64_t deadline_ms,
+			bool asks_status)
 {
 	struct invocation *invocation = add_invocation(h);
 	uint64_t now_ms = loop_now_ms(h->host->loop);
@@ -369,12 +373,12 @@ static void launch(struct hook *h, const struct participant_call *call, uint64_t
  * hook supports it. Branches that a batch does not confirm are retried individually.
  */
 
-static void append(struct hook *h, struct invocation *invocation)
+static void append_waiting(struct hook *h, struct invocation *invocation)
 {
 	invocation->next = NULL;
 	*h->last_waiting = invocation;
 	h->last_waiting = &invocation->next;
-	h->waiting_prepares += invocation->call->verb == TXN_PREPARE;
+	h->waiting_prepares += invocation->call->verb == TXN_PREPARE ? 1 : 0;
 }
 
 static void enqueue(struct hook *h, const struct participant_call *call)
@@ -385,7 +389,7 @@ static void enqueue(struct hook *h, const struct participant_call *call)
 	invocation->owner = h;
 	invocation->call = call;
 	invocation->timeout_ms = call->deadline_ms > now_ms ? call->deadline_ms - now_ms : 0;
-	append(h, invocation);
+	append_waiting(h, invocation);
 }
 
 static void dequeue(struct hook *h, struct invocation **at)
@@ -395,7 +399,7 @@ static void dequeue(struct hook *h, struct invocation **at)
 	*at = invocation->next;
 	if (invocation->next == NULL)
 		h->last_waiting = at;
-	h->waiting_prepares -= invocation->call->verb == TXN_PREPARE;
+	h->waiting_prepares -= invocation->call->verb == TXN_PREPARE ? 1 : 0;
 	invocation->next = NULL;
 }
 
@@ -448,8 +452,8 @@ static void on_batch_end(void *arg, const struct child_result *result)
 	/* An answer word, such as "unsupported", means that the output is no list of IDs. */
 	if (evaluate_exit(invocation, result, &word, &why) == 0 && word.len == 0)
 		read_ids(buf_span(&invocation->output), &confirmed);
-	for (next = batch; next != NULL; next = next->next)
-		if (tree_find(&confirmed, span_str(next->call->id)) != NULL)
+	for (const struct invocation *member = batch; member != NULL; member = member->next)
+		if (tree_find(&confirmed, span_str(member->call->id)) != NULL)
 			confirmed_count++;
 	/* A hook that succeeds but confirms nothing is taken to lack the batch verbs. */
 	h->has_no_batch = h->has_no_batch || (result->code == 0 && confirmed_count == 0);
@@ -463,7 +467,7 @@ static void on_batch_end(void *arg, const struct child_result *result)
 		next = batch->next;
 		if (!is_confirmed && may_retry) {
 			batch->must_run_alone = true;
-			append(h, batch); /* queue the call again */
+			append_waiting(h, batch); /* queue the call again */
 			continue;
 		}
 		mem_free(batch);
@@ -521,7 +525,7 @@ static void start_batch(struct hook *h, size_t count)
 /*
  * Start the first queued call. The timeout of a commit or rollback excludes its time in the queue.
  */
-static void start_one(struct hook *h)
+static void start_first_waiting(struct hook *h)
 {
 	struct invocation *invocation = h->waiting;
 	const struct participant_call *call = invocation->call;
@@ -534,15 +538,15 @@ static void start_one(struct hook *h)
 	start_call(h, call, deadline_ms);
 }
 
+/* Start queued calls while there is room, in batches where that is possible. */
 static void start_waiting(struct hook *h)
 {
 	while (h->waiting != NULL && h->running_count < HOOK_RUNNING_MAX) {
-		size_t count = is_second_phase(h->waiting->call) && !h->has_no_batch
-				       ? count_batchable(h)
-				       : 0;
+		bool may_batch = is_second_phase(h->waiting->call) && !h->has_no_batch;
+		size_t count = may_batch ? count_batchable(h) : 0;
 
 		if (count < BATCH_MIN)
-			start_one(h);
+			start_first_waiting(h);
 		else
 			start_batch(h, count);
 	}
@@ -589,7 +593,7 @@ void hook_call(void *participant, const struct participant_call *call)
 
 /* --- Lists. */
 
-/* A failed list is an outage. Only an explicit answer shows that the hook cannot list at all. */
+/* Interpret the result of `list`. Only "unsupported" shows that the hook cannot list at all. */
 static enum txn_answer list_answer(struct invocation *invocation, const struct child_result *result,
 				   struct err *why)
 {

@@ -62,6 +62,10 @@ static void on_end(void *arg, const struct child_result *result)
 	p->config.callbacks.on_end(p->config.callbacks.arg, result);
 }
 
+/*
+ * In the child, record the process in the lock file. Only a prepare fails if that is impossible,
+ * because a prepared branch must be finished even on a full disk.
+ */
 static int before_exec(void *arg)
 {
 	struct hook_process *p = arg;
@@ -168,6 +172,7 @@ static int spawn(struct hook_process *p, struct err *err)
 			shell_redact_program(p->config.command->items[0]).text);
 }
 
+/* Lock the branch of the call, or all branches of the batch. Return as hook_lock_acquire does. */
 static int acquire_lock(struct hook_process *p, struct err *err)
 {
 	int r = 0;
@@ -177,7 +182,9 @@ static int acquire_lock(struct hook_process *p, struct err *err)
 			return err_set(err, -ENOLCK, "cannot lock all branches of the batch");
 	if (p->config.call != NULL)
 		r = hook_lock_acquire(&p->lock, p->config.call->id, err);
-	return r == -ENOLCK && !is_prepare(p) ? 0 : r;
+	if (r == -ENOLCK && !is_prepare(p))
+		return 0; /* run without the lock, so that a full disk does not block the branch */
+	return r;
 }
 
 static void on_poll(void *arg);
