@@ -75,7 +75,8 @@ struct file_commit {
 	enum txn_answer answer;
 	struct err err;
 	struct file_changes changes; /* private, like the following fields */
-	int missing_count; /* number of missing changes, or a negative errno */
+	int error; /* 0, or the negative errno with which this attempt has failed */
+	int missing_count; /* number of changes that could not be applied, because they are gone */
 	int lock_fd; /* of the list, or a negative errno */
 	bool is_marked_renamed;
 };
