@@ -212,22 +212,28 @@ static _Noreturn void relay(const struct output_pipe *p)
 	_exit(0);
 }
 
+/* Pass an open pipe to a detached process, which forwards the rest of its output. */
+static void start_relay(const struct output_pipe *p)
+{
+	pid_t pid = fork();
+	struct err err;
+
+	if (pid == 0)
+		relay(p); /* does not return */
+	if (pid < 0) {
+		(void)err_set_errno(&err, -errno);
+		log_warning_cause(&err, "cannot forward the output of background processes");
+	}
+}
+
 void job_output_free(struct job_output *o)
 {
 	job_output_close_writers(o);
 	(void)job_output_flush(o); /* each pipe is checked below */
 	for (struct output_pipe *p = o->pipes; p < o->pipes + 2; p++) {
 		/* A pipe that is still open has a background process as its writer. */
-		pid_t pid = p->reader < 0 ? 1 : fork(); /* if it is closed, act as the parent */
-		struct err err;
-
-		if (pid == 0)
-			relay(p); /* does not return */
-		if (pid < 0) {
-			(void)err_set_errno(&err, -errno);
-			log_warning_cause(&err,
-					  "cannot forward the output of background processes");
-		}
+		if (p->reader >= 0)
+			start_relay(p);
 		close_reader(p);
 	}
 	mem_free(o);
