@@ -189,3 +189,15 @@ assert_calls()
 	run_tool tpc-coord run --log log plan
 	assert_stderr_has 'unclosed quote'
 }
+
+# MariaDB does this if two XIDs divide the same text differently between their two parts.
+@test "tpc-coord: a reappeared branch that is listed twice is committed once" {
+	echo 'touch "prepared/$1"; echo "$1" >id' >on-prepare
+	echo 'ls prepared; ls prepared' >on-list
+	run_plan --id twice
+	assert_status 0
+	touch "prepared/$(cat id)"
+	run_tool tpc-coord recover --log log
+	assert_status 0
+	assert_stderr_has 'committed branches that reappeared after their commit: 1'
+}
