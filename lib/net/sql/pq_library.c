@@ -23,8 +23,9 @@ static struct dynlib library = DYNLIB_INIT(names, &functions, "libpq5", "libpq",
 const struct pq_library *const pq = &functions;
 
 /*
- * libpq ends the password of a URI at its first '@' or '/', and takes the rest for a host, port or
- * database, which its error messages then quote.
+ * Return whether a URI seems to have a password with an unescaped '@' or '/'. libpq ends the
+ * password at that character, and takes the rest for a host, port or database, which its error
+ * messages then quote.
  */
 static bool has_ambiguous_password(const char *address)
 {
@@ -37,6 +38,7 @@ static bool has_ambiguous_password(const char *address)
 	/* Without a path, an '@' in a password parameter also ends the user information. */
 	if (*rest == '@' && memmem(address, (size_t)(rest - address), "password=", 9) != NULL)
 		return true;
+	/* Otherwise, look for a later '@' that comes before the parameters. */
 	return *rest != '\0' && rest[1 + strcspn(rest + 1, "@?")] == '@';
 }
 

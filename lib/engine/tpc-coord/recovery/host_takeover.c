@@ -44,7 +44,10 @@ static struct decision_log *find_own_log(const struct host_takeover *t, uint64_t
 	return NULL;
 }
 
-/* Coordinators register only databases. A writer to the store must not have a program run. */
+/*
+ * Return whether all participants are database servers, and warn if not. Coordinators put no other
+ * kind into a store, and whoever can write to the store must not be able to have a program run.
+ */
 static bool can_finish(const struct txn_description *d)
 {
 	for (uint32_t i = 0; i < d->count; i++) {
@@ -100,7 +103,7 @@ static void collect_transaction(void *arg, struct span id, struct span descripti
  * Start recovering a transaction, or only count it if its coordinator may still be alive. Return
  * false if it is unreadable, or is due but cannot be recovered.
  */
-static bool finish_one(struct host_takeover *t, struct adopted_transaction *adopted)
+static bool take_over(struct host_takeover *t, struct adopted_transaction *adopted)
 {
 	struct decision_log *own_log = find_own_log(t, adopted->coordinator);
 	struct txn_entry known = { .last = TXN_RECORD_BEGIN, .agent = TXN_NO_BRANCH };
@@ -162,7 +165,7 @@ struct host_takeover *host_takeover_start(const struct host_takeover_options *op
 		t->failures++;
 	}
 	for (struct adopted_transaction *one = t->first; one != NULL; one = one->next)
-		if (!finish_one(t, one))
+		if (!take_over(t, one))
 			t->failures++;
 	return t;
 }

@@ -17,14 +17,14 @@
 
 #include "base/banned.h"
 
-/* A damaged transaction may need any participant, because its participants are unknown. */
+/* Return whether an unfinished transaction of the log may need this participant. */
 static bool is_needed(struct decision_log *log, struct span address)
 {
 	const struct txn_entry *t = txn_table_first(decision_log_table(log));
 
 	for (; t != NULL; t = txn_table_next(t)) {
 		if (!t->is_ended && t->is_damaged)
-			return true;
+			return true; /* its participants are unknown */
 		for (uint32_t i = 0; !t->is_ended && i < t->description.count; i++)
 			if (span_equal(t->description.parts[i].address, address))
 				return true;
@@ -32,6 +32,7 @@ static bool is_needed(struct decision_log *log, struct span address)
 	return false;
 }
 
+/* Return whether the participant holds a prepared branch of one of the directory's logs. */
 static bool has_prepared(const struct inspection *inspection, struct span address)
 {
 	struct branch_id id;

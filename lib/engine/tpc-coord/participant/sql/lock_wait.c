@@ -83,7 +83,7 @@ struct lock_wait {
 	struct err detail;
 	const char *hint;
 	bool is_own_transaction;
-	bool is_stale; /* a later sample has found no blocker */
+	bool last_sample_was_empty; /* it found no blocker, so `detail` may be from an older one */
 };
 
 void lock_wait_write_timeout(const struct dialect *d, uint64_t timeout_ms, struct buf *text)
@@ -202,7 +202,7 @@ static void schedule(struct lock_wait *w)
 					 (period_ms > PERIOD_MS_MIN ? period_ms : PERIOD_MS_MIN));
 }
 
-static void set_name(struct blocker *b, const char *name)
+static void add_possible_name(struct blocker *b, const char *name)
 {
 	if (name == NULL || name[0] == '\0' || strcmp(name, b->name) == 0)
 		return;
@@ -249,15 +249,16 @@ static void on_blocker_row(void *arg, const char *const *values, size_t count)
 		/* The blocker: its session, its user and, on PostgreSQL, its name. */
 		b->is_known = num_parse(span_str(values[0]), 0, UINT64_MAX, &b->session) == 0;
 		(void)snprintf(b->user, sizeof(b->user), "%s", values[1] != NULL ? values[1] : "");
-		set_name(b, count > 2 ? values[2] : NULL);
+		add_possible_name(b, count > 2 ? values[2] : NULL);
 	}
 }
 
 static void on_candidate_row(void *arg, const char *const *values, size_t count)
 {
-	set_name(&((struct lock_wait *)arg)->blocker, count > 0 ? values[0] : NULL);
+	add_possible_name(&((struct lock_wait *)arg)->blocker, count > 0 ? values[0] : NULL);
 }
 
+/* Close the sample's connection, and update the description of the blocker. */
 static void end_sample(void *arg, const struct sql_answer *a)
 {
 	struct lock_wait *w = arg;
@@ -265,10 +266,13 @@ static void end_sample(void *arg, const struct sql_answer *a)
 	(void)a; /* after an error, the rows that did arrive are still true */
 	w->dialect->driver->disconnect(w->session);
 	w->session = NULL;
-	/* A sample that finds nothing may have come just after the timeout, so keep one result. */
-	if (w->blocker.is_known || w->blocker.is_metadata || w->is_stale)
+	/*
+	 * A sample that finds nothing may have come just after the lock timeout. The previous
+	 * description is therefore cleared only by the second such sample in a row.
+	 */
+	if (w->blocker.is_known || w->blocker.is_metadata || w->last_sample_was_empty)
 		describe(w);
-	w->is_stale = !w->blocker.is_known && !w->blocker.is_metadata;
+	w->last_sample_was_empty = !w->blocker.is_known && !w->blocker.is_metadata;
 }
 
 /*

@@ -66,7 +66,7 @@ static bool is_fixed_pragma(const char *name)
 	return false;
 }
 
-/* SQLite truncates a number to 8 bits, so 256 means off. */
+/* Return whether a pragma's value means on. SQLite truncates a number to 8 bits, so 256 is off. */
 static bool is_on(const char *value)
 {
 	uint64_t number;
@@ -77,17 +77,24 @@ static bool is_on(const char *value)
 	       num_parse(span_str(value), 1, UINT8_MAX, &number) == 0;
 }
 
+/* Return whether an action changes a table that is neither the dropped one nor one of SQLite's. */
+static bool changes_other_table(const struct sqlite_work *w, int action, const char *table)
+{
+	return (action == SQLITE_DELETE || action == SQLITE_UPDATE) &&
+	       strcmp(table, w->dropped.data) != 0 &&
+	       sqlite->sqlite3_strnicmp(table, "sqlite_", 7) != 0;
+}
+
 /*
- * Return whether DROP TABLE is about to run an ON DELETE action. A migration that rebuilds a table
- * does not expect that, because the sqlite3 program does not enforce foreign keys.
+ * Record one action of the statement that is being compiled. Return whether the statement is a DROP
+ * TABLE that would run an ON DELETE action. A migration that rebuilds a table does not expect that,
+ * because the sqlite3 program does not enforce foreign keys.
  */
-static bool would_cascade(struct sqlite_work *w, int action, const char *table)
+static bool track_cascade(struct sqlite_work *w, int action, const char *table)
 {
 	if (action == SQLITE_DROP_TABLE && w->dropped.size == 0)
 		buf_add_str(&w->dropped, table);
-	else if (w->dropped.size > 0 && (action == SQLITE_DELETE || action == SQLITE_UPDATE) &&
-		 strcmp(table, w->dropped.data) != 0 &&
-		 sqlite->sqlite3_strnicmp(table, "sqlite_", 7) != 0)
+	else if (w->dropped.size > 0 && changes_other_table(w, action, table))
 		w->would_cascade = true;
 	return w->would_cascade;
 }
@@ -107,7 +114,7 @@ static int authorize(void *arg, int action, const char *name, const char *value,
 	 * Look for ON DELETE actions only while the statement is compiled. While it runs, a virtual
 	 * table may drop the several tables that hold its data.
 	 */
-	if (w->prepared == NULL && would_cascade(w, action, name))
+	if (w->prepared == NULL && track_cascade(w, action, name))
 		return SQLITE_DENY;
 	if (action == SQLITE_PRAGMA && value != NULL) { /* the pragma is set, not read */
 		if (is_fixed_pragma(name))
