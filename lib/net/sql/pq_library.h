@@ -13,7 +13,6 @@
 /* One list generates both the function pointers and the symbol names. */
 #define PQ_FUNCTIONS(X) \
 	X(PQconninfoParse) \
-	X(PQconndefaults) \
 	X(PQconninfoFree) \
 	X(PQfreemem) \
 	X(PQconnectStartParams) \

@@ -223,7 +223,7 @@ hides_descriptors()
 	echo 'void PQconninfoParse(void) {}' | cc -shared -fPIC -o old/libpq.so.5 -x c -
 	run_tool env LD_LIBRARY_PATH="$PWD/old" dcount incr -s postgres://127.0.0.1:1/db x
 	assert_status 69
-	assert_stderr_has 'libpq.so.5 is too old: it lacks PQconndefaults'
+	assert_stderr_has 'libpq.so.5 is too old: it lacks PQconninfoFree'
 	assert_stderr_has '(Debian: libpq5, Fedora: libpq)'
 }
 
