@@ -362,6 +362,25 @@ commit_long_ago()
 	assert_file_is papers/page new
 }
 
+@test "tpc-coord: resolve changes no participant if the log cannot record its decision" {
+	local first
+
+	needs_strace
+	commit_long_ago
+	mv db away
+	# Every write to the log fails from the nth on. The first two occur when it is opened.
+	for first in 1 2 3 4; do
+		for decision in commit abort; do
+			run_tool strace -o trace -e "inject=pwritev:error=ENOSPC:when=$first+" \
+				tpc-coord resolve --log log --reason lost x "$decision"
+			assert_status $((first <= 2 ? 74 : 120))
+		done
+	done
+	mv away db
+	tpc-coord recover --log log
+	assert_file_is papers/page new
+}
+
 @test "tpc-coord: resolve through serve asks SQLite again before it decides" {
 	needs_strace
 	commit_long_ago

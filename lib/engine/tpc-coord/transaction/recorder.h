@@ -24,7 +24,7 @@ struct recorder {
 	/* Set by the recorder. */
 	bool has_name,
 		is_name_taken; /* the store gave the name to this transaction, or to another */
-	bool is_unknown; /* the log failed, but may have the commit record */
+	bool is_unknown; /* the log has failed, and the transaction may be committed */
 	bool has_expired; /* the last answer of the store was that the decision has expired */
 	bool is_recovered; /* recorder_recover has restored the decision */
 	bool is_end_unrecorded; /* the store did not confirm the end, so it may still list it */
