@@ -64,6 +64,7 @@ static enum exit_code recover(struct daemon_settings *settings, struct tls_expir
 	struct err err;
 	int r;
 
+	/* A --log that does not exist is an error, unless it may be created. */
 	if (!may_create_log(c) && access(c->log, F_OK) < 0)
 		r = log_directory_init_existing(&directory, c->log, &err); /* fails, and sets err */
 	else

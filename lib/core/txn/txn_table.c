@@ -128,12 +128,18 @@ bool txn_entry_may_have_expired(const struct txn_entry *t, uint64_t now_ms)
 
 uint64_t txn_entry_rank(const struct txn_entry *t)
 {
+	const uint64_t rank_releasing = TXN_RANK_FINAL - 1;
+
+	/* Order these by their start. Halving the time keeps them below the other ranks. */
 	if (t->is_released)
 		return 1 + t->description.begun_ms / 2;
-	/* The end record is not forced, so a crash can lose it after the name was used again. */
+	/*
+	 * An abort that frees the name when it ends must not hide another attempt. Its end record
+	 * is not forced, so a crash can lose that record after the name was used again.
+	 */
 	if (t->description.is_repeatable && t->last == TXN_RECORD_ABORT)
-		return TXN_RANK_FINAL - 1;
-	return t->description.is_retryable ? TXN_RANK_FINAL - 1 : TXN_RANK_FINAL;
+		return rank_releasing;
+	return t->description.is_retryable ? rank_releasing : TXN_RANK_FINAL;
 }
 
 void txn_table_remove(struct txn_table *table, struct txn_entry *t)
@@ -210,6 +216,10 @@ struct txn_log_record txn_log_forgotten(uint64_t number, uint64_t now_ms,
 					.body = span_of(room, TXN_LOG_TIME_BYTES) };
 }
 
+/*
+ * Apply a TXN_LOG_FORGOTTEN record: clear a mixed outcome, or end an unfinished transaction at the
+ * time in the record. An unfinished commit then counts as abandoned.
+ */
 static void forget(struct txn_entry *t, const struct txn_log_record *r)
 {
 	struct wire w = wire_reader(r->body);
@@ -277,14 +287,18 @@ static bool update(struct txn_entry *t, const struct txn_log_record *r)
 	}
 }
 
-/* Validate the logged agent, because querying another branch could give the wrong outcome. */
-static bool is_agent_known(const struct txn_entry *t)
+/*
+ * Return false if the outcome depends on a last agent, but the agent record names a branch that
+ * cannot be one. Querying that branch could give the wrong outcome.
+ */
+static bool is_agent_valid(const struct txn_entry *t)
 {
 	return t->last != TXN_RECORD_AGENT ||
 	       (t->agent < t->description.count &&
 		(t->description.parts[t->agent].capabilities & TXN_CAN_COMMIT_ALONE) != 0);
 }
 
+/* Note a begin, agent, commit or abort record. Return false if it leaves an invalid agent. */
 static bool advance_last_record(struct txn_entry *t, enum txn_record last, uint32_t agent)
 {
 	/* A compaction repeats earlier records, so never move backward. */
@@ -292,7 +306,7 @@ static bool advance_last_record(struct txn_entry *t, enum txn_record last, uint3
 		t->last = last;
 	if (last == TXN_RECORD_AGENT)
 		t->agent = agent;
-	return t->is_damaged || is_agent_known(t);
+	return t->is_damaged || is_agent_valid(t);
 }
 
 /*
@@ -389,7 +403,7 @@ bool txn_entry_restore(const struct txn_entry *t, struct txn *out)
 {
 	unsigned capabilities[TXN_BRANCHES_MAX];
 
-	if (t->is_damaged || !is_agent_known(t))
+	if (t->is_damaged || !is_agent_valid(t))
 		return false;
 	for (uint32_t i = 0; i < t->description.count; i++)
 		capabilities[i] = t->description.parts[i].capabilities;

@@ -280,11 +280,14 @@ static int open_file(const struct archive *a, uint64_t number, struct archive_fi
 	return f->bucket_count > 0 && f->bucket_count <= f->size / SLOT_BYTES ? 0 : -EBADMSG;
 }
 
+/* Return whether an entry is of the kind that the query asks for. */
 static bool is_selected(const struct query *q, const struct txn_description *d, bool is_commit)
 {
 	if (q->each_commit != NULL)
-		return is_commit;
-	return q->branch != NULL ? txn_description_has_branch(d, q->branch) : d->is_named;
+		return is_commit; /* a scan of the commits */
+	if (q->branch != NULL)
+		return txn_description_has_branch(d, q->branch);
+	return d->is_named; /* a search or a scan of the names */
 }
 
 /*
@@ -359,6 +362,7 @@ static int load_bucket(const struct archive_file *f, uint64_t index, const struc
 	return n < 0 ? (int)n : -EBADMSG;
 }
 
+/* Return false if the query is for a branch whose expiry is outside the file's range. */
 static bool may_contain(const struct archive_file *f, const struct query *q)
 {
 	return q->branch == NULL ||

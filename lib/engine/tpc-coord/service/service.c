@@ -139,7 +139,7 @@ static bool is_resolve_or_forget(const struct request *req)
 	return req->message.kind >= TXN_REQUEST_RESOLVE;
 }
 
-static void report(struct request *req)
+static void reply_with_state(struct request *req)
 {
 	struct arena texts = ARENA_INIT;
 	struct txn_reply reply;
@@ -217,20 +217,23 @@ static void end_if_empty(struct service *s)
 		loop_timer_set(s->end, loop_now_ms(s->loop));
 }
 
-static void drop(struct served_transaction *t)
+static void drop(struct served_transaction *served)
 {
-	struct service *s = t->owner;
+	struct service *s = served->owner;
 
-	tree_remove(&s->transactions, tree_find(&s->transactions, span_str(t->gid)));
-	session_unlock_gid(s->session, t->gid);
-	transaction_free(t->transaction);
-	arena_release(&t->arena);
-	mem_free(t->gid);
-	mem_free(t);
+	tree_remove(&s->transactions, tree_find(&s->transactions, span_str(served->gid)));
+	session_unlock_gid(s->session, served->gid);
+	transaction_free(served->transaction);
+	arena_release(&served->arena);
+	mem_free(served->gid);
+	mem_free(served);
 	end_if_empty(s);
 }
 
-/* A store or a last agent may never answer. Later changes do not prolong the wait. */
+/*
+ * Make the request time out FINISH_MS after the decision, or after the deadline if there is no
+ * decision yet, because a participant or the store may never answer. The limit only moves earlier.
+ */
 static void limit_wait(struct request *req, const struct transaction *t)
 {
 	uint64_t from_ms = loop_now_ms(req->owner->loop);
@@ -286,13 +289,13 @@ static bool resolve_after_inquiry(struct request *req, struct transaction *t);
 static void advance_request(struct request *req)
 {
 	struct transaction *t = transaction_of(req);
-	bool is_decided, is_finished, awaits_end, has_unsent_work;
+	bool is_decided, is_wait_over, awaits_end, has_unsent_work;
 
 	/* An operator's decision waits while a participant is asked if it has committed alone. */
 	if (req->awaits_agent && !resolve_after_inquiry(req, t))
 		return;
 	is_decided = transaction_outcome(t) != TRANSACTION_OPEN;
-	is_finished = transaction_is_ended(t) || req->has_timed_out;
+	is_wait_over = transaction_is_ended(t) || req->has_timed_out;
 	/* After a retryable abort, the client needs the name to be free for its next attempt. */
 	awaits_end = asks_to_end(req) || transaction_is_retryable(t);
 	/* The begin has been aborted because another transaction has its name in the store. */
@@ -311,53 +314,54 @@ static void advance_request(struct request *req)
 		return;
 	}
 	if (awaits_end) {
-		if (is_finished)
-			report(req);
+		if (is_wait_over)
+			reply_with_state(req);
 		else
 			limit_wait(req, t);
 	} else if (is_decided || transaction_work_is_done(t)) {
-		report(req); /* a begin or an exec waits only for the work */
+		reply_with_state(req); /* a begin or an exec waits only for the work */
 	}
 }
 
 /* Log the decision without waiting for the participants, and again if the outcome turns mixed. */
-static void log_outcome(struct served_transaction *t)
+static void log_outcome(struct served_transaction *served)
 {
-	enum transaction_outcome outcome = transaction_outcome(t->transaction);
+	enum transaction_outcome outcome = transaction_outcome(served->transaction);
 	bool is_clean = outcome == TRANSACTION_COMMITTED || outcome == TRANSACTION_ABORTED;
 	char duration[NUM_TEXT_BYTES]; /* filled in below */
 	const char *const words[] = {
 		/* clang-format off */
 		"transaction", "decided",
-		"gid", t->gid,
+		"gid", served->gid,
 		"outcome", transaction_outcome_names[outcome],
-		"begun_by", t->begun_by,
-		"ended_by", t->ended_by[0] == '\0' ? "server" : t->ended_by,
+		"begun_by", served->begun_by,
+		"ended_by", served->ended_by[0] == '\0' ? "server" : served->ended_by,
 		"duration_ms", duration,
 		outcome == TRANSACTION_ABORTED ? "reason" : NULL, /* NULL ends the list early */
-		transaction_abort_reason(t->transaction),
+		transaction_abort_reason(served->transaction),
 		NULL
 		/* clang-format on */
 	};
 
-	if (outcome == t->logged)
+	if (outcome == served->logged)
 		return; /* still undecided, or already logged */
-	t->logged = outcome;
-	duration[num_put((clock_now_us() - t->started_us) / 1000, duration)] = '\0';
-	daemon_log_line(t->owner->log, is_clean ? DAEMON_LOG_INFO : DAEMON_LOG_WARNING, words);
+	served->logged = outcome;
+	duration[num_put((clock_now_us() - served->started_us) / 1000, duration)] = '\0';
+	daemon_log_line(served->owner->log, is_clean ? DAEMON_LOG_INFO : DAEMON_LOG_WARNING, words);
 }
 
-static void drop_if_finished(struct served_transaction *t)
+/* Log a new outcome. If the transaction has ended and no request waits, count it and free it. */
+static void drop_if_finished(struct served_transaction *served)
 {
-	struct service *s = t->owner;
+	struct service *s = served->owner;
 
-	log_outcome(t);
-	if (!transaction_is_ended(t->transaction) || t->waiters > 0)
+	log_outcome(served);
+	if (!transaction_is_ended(served->transaction) || served->waiters > 0)
 		return;
-	s->outcomes[transaction_outcome(t->transaction)]++;
-	metrics_observe(&s->durations, clock_now_us() - t->started_us);
-	backlog_add_transaction(&s->unknown, t->transaction);
-	drop(t);
+	s->outcomes[transaction_outcome(served->transaction)]++;
+	metrics_observe(&s->durations, clock_now_us() - served->started_us);
+	backlog_add_transaction(&s->unknown, served->transaction);
+	drop(served);
 }
 
 void service_notify(struct service *s, const struct transaction *t)
@@ -380,7 +384,10 @@ static void on_change(void *arg, struct transaction *t)
 	drop_if_finished(served);
 }
 
-/* A client that misses an abort would send its next request to the next user of the name. */
+/*
+ * Return whether a connected client is waiting for this transaction. Otherwise an abort must keep
+ * the name, because the client would send its next request to the next user of that name.
+ */
 static bool is_awaited(void *arg)
 {
 	const struct served_transaction *served = arg;
@@ -391,17 +398,18 @@ static bool is_awaited(void *arg)
 	return served->transaction == NULL; /* the begin is not attached yet */
 }
 
-static void on_timeout(void *arg)
+/* Handle a request's timer, which fires at end_ms, or earlier if on_report has dropped its rows. */
+static void on_request_timer(void *arg)
 {
 	struct request *req = arg;
-	struct served_transaction *t = req->served;
+	struct served_transaction *served = req->served;
 
 	req->has_timed_out = loop_now_ms(req->owner->loop) >= req->end_ms;
 	if (!req->has_timed_out && req->end_ms != UINT64_MAX)
 		loop_timer_set(req->timer, req->end_ms); /* on_report has moved it */
 	advance_request(req);
-	if (t != NULL)
-		drop_if_finished(t);
+	if (served != NULL)
+		drop_if_finished(served);
 }
 
 /* --- Requests. */
@@ -641,7 +649,7 @@ static bool resolve(struct request *req, struct transaction *t)
 	enum transaction_outcome outcome = transaction_outcome(t);
 
 	if (outcome == (is_commit ? TRANSACTION_COMMITTED : TRANSACTION_ABORTED))
-		return true;
+		return true; /* it has already been decided that way */
 	if (transaction_resolve(t, is_commit, req->message.text)) {
 		audit_resolve(req);
 		return true;
@@ -732,55 +740,62 @@ static void forget(struct request *req, const struct txn_entry *known, struct tr
 /* --- Dispatch. */
 
 /* Record the first client that asks for a commit or an abort, or the operator who resolves. */
-static void note_requester(const struct request *req, struct served_transaction *t)
+static void note_requester(const struct request *req, struct served_transaction *served)
 {
-	if (req->message.kind == TXN_REQUEST_RESOLVE ||
-	    (!transaction_is_aborting(t->transaction) && t->ended_by[0] == '\0'))
-		control_identity(req->connection, t->ended_by);
+	if (req->message.kind != TXN_REQUEST_RESOLVE) {
+		if (transaction_is_aborting(served->transaction))
+			return; /* it is ending for another reason */
+		if (served->ended_by[0] != '\0')
+			return; /* another client has asked first */
+	}
+	control_identity(req->connection, served->ended_by);
 }
 
 /* Attach a request to a transaction that this server has begun, and carry out what it asks for. */
-static void join_served(struct request *req, struct served_transaction *t)
+static void join_served(struct request *req, struct served_transaction *served)
 {
 	struct err err;
 
 	/* Paths in the work are relative to the client's working directory. */
 	if (req->message.kind == TXN_REQUEST_EXEC &&
-	    participant_make_absolute(transaction_address(t->transaction, req->message.name),
+	    participant_make_absolute(transaction_address(served->transaction, req->message.name),
 				      req->message.directory, &req->message.text, &req->arena,
 				      &err) < 0) {
 		refuse_with_hint(req, EXIT_MALFORMED, err.text, err.hint);
 		return;
 	}
-	if (req->message.kind == TXN_REQUEST_RESOLVE && !start_resolve(req, t->transaction))
+	if (req->message.kind == TXN_REQUEST_RESOLVE && !start_resolve(req, served->transaction))
 		return;
 	/* Until the outcome has been logged, remember who asked for it, for that log line. */
-	if (asks_to_end(req) && t->logged == TRANSACTION_OPEN)
-		note_requester(req, t);
-	req->served = t;
-	t->waiters++;
+	if (asks_to_end(req) && served->logged == TRANSACTION_OPEN)
+		note_requester(req, served);
+	req->served = served;
+	served->waiters++;
 	if (req->message.kind == TXN_REQUEST_COMMIT)
-		transaction_commit(t->transaction);
+		transaction_commit(served->transaction);
 	else if (req->message.kind == TXN_REQUEST_ABORT)
-		(void)transaction_abort(t->transaction, "requested by the client", "");
+		(void)transaction_abort(served->transaction, "requested by the client", "");
 	advance_request(req);
-	drop_if_finished(t);
+	drop_if_finished(served);
 }
 
 /* Wait for the outcome of a restored transaction. Only resolve can still change it. */
 static void join_restored(struct request *req, struct transaction *t)
 {
 	req->restored = t;
-	if (req->message.kind == TXN_REQUEST_EXEC && transaction_outcome(t) == TRANSACTION_OPEN)
+	if (req->message.kind == TXN_REQUEST_EXEC && transaction_outcome(t) == TRANSACTION_OPEN) {
 		refuse_work(req);
-	else if (req->message.kind != TXN_REQUEST_RESOLVE || start_resolve(req, t))
-		advance_request(req);
+		return;
+	}
+	if (req->message.kind == TXN_REQUEST_RESOLVE && !start_resolve(req, t))
+		return; /* the request was refused and has been freed */
+	advance_request(req);
 }
 
-/* Return whether a request needs the log's entry for its name. `t` is NULL unless it is served. */
-static bool needs_log_entry(const struct request *req, const struct served_transaction *t)
+/* Return whether a request needs the log's entry for its name. `served` may be NULL. */
+static bool needs_log_entry(const struct request *req, const struct served_transaction *served)
 {
-	return t == NULL || req->message.kind == TXN_REQUEST_FORGET ||
+	return served == NULL || req->message.kind == TXN_REQUEST_FORGET ||
 	       req->message.kind == TXN_REQUEST_BEGIN;
 }
 
@@ -849,7 +864,7 @@ static void on_request(void *arg, struct control_connection *c, struct span byte
 				 .reports = BUF_INIT(TXN_REPORTS_BYTES),
 				 .end_ms = UINT64_MAX };
 	LIST_PUSH(&s->requests, req);
-	req->timer = loop_timer_new(s->loop, on_timeout, req);
+	req->timer = loop_timer_new(s->loop, on_request_timer, req);
 	if (txn_request_read(bytes, &req->arena, &req->message) < 0)
 		refuse(req, EXIT_MALFORMED, "malformed request");
 	else
@@ -885,9 +900,9 @@ struct backlog service_backlog(const struct service *s)
 	struct backlog backlog = s->unknown;
 
 	for (struct tree_node *n = tree_first(&s->transactions); n != NULL; n = tree_next(n)) {
-		const struct served_transaction *t = n->value;
+		const struct served_transaction *served = n->value;
 
-		backlog_add_transaction(&backlog, t->transaction);
+		backlog_add_transaction(&backlog, served->transaction);
 	}
 	return backlog;
 }
@@ -914,10 +929,10 @@ void service_stop(struct service *s, loop_fn *on_end, void *arg)
 	s->end = loop_timer_new(s->loop, on_end, arg);
 	loop_timer_set(s->end, loop_now_ms(s->loop) + 2 * FINISH_MS);
 	for (struct tree_node *n = tree_first(&s->transactions); n != NULL; n = next) {
-		struct served_transaction *t = n->value;
+		struct served_transaction *served = n->value;
 
 		next = tree_next(n);
-		(void)transaction_abort(t->transaction, "the coordinator was stopped", "");
+		(void)transaction_abort(served->transaction, "the coordinator was stopped", "");
 	}
 	end_if_empty(s);
 }
