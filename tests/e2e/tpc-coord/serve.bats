@@ -64,6 +64,21 @@ leave_undecided()
 	assert_stderr_has 'the transaction is undecided'
 }
 
+@test "tpc-coord: serve refuses to forget a transaction that is not in the log yet" {
+	cat >hook <<-'END'
+		#!/bin/sh
+		touch listing
+		until [ -e proceed ]; do timeout 0.02 tail -f /dev/null; done
+	END
+	start_serve --log "$PWD/log"
+	echo 'one exec:./hook' | tpc-coord begin --log log -t 10m --id x - 3>&- 4>&- &
+	wait_until 60 test -e listing
+	run_tool timeout 60 tpc-coord forget --log log x
+	touch proceed
+	assert_status 1
+	assert_stderr_has 'the transaction is undecided'
+}
+
 @test "tpc-coord: begin and exec report failed work" {
 	: >lite.db
 	printf 'lite sqlite:lite.db\n' >empty

@@ -836,10 +836,12 @@ static void dispatch(struct request *req)
 	restored = session_find_restored(s->session, gid);
 	is_forget = req->message.kind == TXN_REQUEST_FORGET;
 	if (served != NULL) {
-		if (is_forget && known != NULL)
-			forget(req, known, served->transaction);
-		else
+		if (!is_forget)
 			join_served(req, served);
+		else if (known != NULL)
+			forget(req, known, served->transaction);
+		else /* its participants are still being probed, so it has no record yet */
+			refuse(req, EXIT_NO, "the transaction is undecided");
 	} else if (known != NULL && known->is_released) {
 		answer_from_other_log(req, gid, known); /* the freed name may have been reused */
 	} else if (known != NULL && is_forget) {
