@@ -68,6 +68,11 @@ static bool is_explained(struct alert_core *c, struct alert_incident *incident,
 	return !alert_state_is_time(c, num_min(end_by_wall_clock_at, end_by_core_clock_at));
 }
 
+static bool is_in_maintenance(const struct alert_incident *incident)
+{
+	return incident->is_paused || incident->subject->is_paused;
+}
+
 /*
  * Return the bit set of receivers that are about to get the first message about a dependency's
  * outage. The messages about the dependent incident wait for that message.
@@ -90,6 +95,8 @@ static uint32_t awaiting_receivers(const struct alert_core *c,
 	for (size_t i = 0; i < c->queue_count; i++)
 		if (c->queues[i].route.after_ms > 0 && !may_escalate)
 			receivers &= ~((uint32_t)1 << i);
+	if (is_in_maintenance(outage))
+		receivers &= ~outage->deferred;
 	return receivers & ~outage->answered;
 }
 
@@ -108,13 +115,13 @@ static void waive(struct alert_core *c, struct alert_incident *incident, uint32_
 
 /*
  * Work out from the outages of an incident's dependencies for which receivers the incident is
- * suppressed, held and waived. Each set has one bit per receiver.
+ * suppressed, deferred, held and waived. Each set has one bit per receiver.
  */
 static void review(struct alert_core *c, struct alert_incident *incident)
 {
 	struct wire names =
 		wire_reader(span_of(incident->dependencies, incident->dependencies_size));
-	uint32_t suppressed = 0, held = 0;
+	uint32_t suppressed = 0, held = 0, withheld;
 	struct span name;
 
 	/* Each name is preceded by one byte with its length. */
@@ -142,12 +149,17 @@ static void review(struct alert_core *c, struct alert_incident *incident)
 	}
 	if (suppressed != incident->suppressed)
 		c->due_at = 0; /* tick again: its dependents may have been reviewed already */
+	if (is_in_maintenance(incident))
+		incident->deferred = (incident->deferred | incident->suppressed) & ~suppressed;
+	else
+		incident->deferred = 0;
 	incident->suppressed = suppressed;
+	withheld = suppressed | incident->deferred;
 	/* A receiver that may have got the alert needs it, so that the recovery can follow. */
-	incident->held = (held | suppressed) & ~incident->attempted;
-	/* If it has ended while suppressed, and was never sent, the receiver never learns of it. */
+	incident->held = (held | withheld) & ~incident->attempted;
+	/* If it has ended while withheld, and was never sent, the receiver never learns of it. */
 	if (incident->ended_ms != 0)
-		waive(c, incident, suppressed & incident->owed & ~incident->attempted);
+		waive(c, incident, withheld & incident->owed & ~incident->attempted);
 }
 
 void alert_dependency_tick(struct alert_core *c)

@@ -93,7 +93,7 @@ struct alert_incident {
 	uint32_t rejected_here; /* this monitor has had a rejection since the end or last reload */
 	uint32_t unresolved; /* the last message may have been a firing one */
 	uint32_t lacks_cause; /* it has a cause that the receiver has not accepted */
-	uint32_t suppressed, held, waived; /* see alert_dependency.h */
+	uint32_t suppressed, deferred, held, waived; /* see alert_dependency.h */
 	uint32_t refresh_due;
 	enum alert_role role; /* of this monitor */
 	uint8_t other_witness_count; /* other live monitors that observe the failure */

@@ -69,6 +69,52 @@ static void test_alert__a_failure_that_outlasts_its_dependency_is_sent(void **st
 	world_release(&w);
 }
 
+static const struct alert_observation masked = { .health = ALERT_UNDECIDED,
+						 .is_paused = true,
+						 .is_masked = true };
+
+static void test_alert__maintenance_defers_an_alert_that_was_suppressed(void **state)
+{
+	(void)state;
+	for (int recovers = 0; recovers < 2; recovers++) {
+		struct world w = { .random = 1 };
+
+		start(&w);
+		for (uint32_t i = 1; i <= 3; i++)
+			change(&w, down(i), failing, 20 * SECOND);
+		for (uint32_t i = 2; i <= 3; i++)
+			change(&w, down(i), masked, SECOND);
+		change(&w, down(1), healthy, 100 * SECOND);
+		assert_messages(&w, 0, "F1 R1");
+		for (uint32_t i = 2; recovers && i <= 3; i++)
+			change(&w, down(i),
+			       (struct alert_observation){ .health = ALERT_HEALTHY,
+							   .is_paused = true },
+			       100 * SECOND);
+		for (uint32_t i = 2; i <= 3; i++)
+			observe_all(&w, down(i), recovers ? healthy : failing);
+		world_run(&w, 100 * SECOND);
+		assert_messages(&w, 0, recovers ? "F1 R1" : "F1 R1 F1");
+		assert_int_equal(w.notices[w.notice_count - 1].tag.subject, recovers ? 1 : 2);
+		world_release(&w);
+	}
+}
+
+static void test_alert__a_deferred_alert_hides_no_dependent(void **state)
+{
+	struct world w = { .random = 1 };
+
+	(void)state;
+	start(&w);
+	for (uint32_t i = 1; i <= 3; i++)
+		change(&w, down(i), failing, 20 * SECOND);
+	change(&w, down(2), masked, SECOND);
+	change(&w, down(1), healthy, 100 * SECOND);
+	assert_messages(&w, 0, "F1 R1 F1");
+	assert_int_equal(w.notices[w.notice_count - 1].tag.subject, 3);
+	world_release(&w);
+}
+
 static size_t count_notices(const struct world *w, uint32_t subject)
 {
 	size_t count = 0;

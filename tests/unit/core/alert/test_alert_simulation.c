@@ -28,6 +28,7 @@ struct outage {
 	uint32_t subject;
 	uint64_t started_ms, ended_ms; /* ended_ms is 0 while it lasts */
 	uint64_t announced_ms; /* when is_announced became true */
+	uint64_t maintained_ms; /* the last time at which it was in maintenance, or 0 */
 	bool is_witnessed; /* a monitor has observed it for long enough that it must be delivered */
 	bool is_announced; /* a monitor has observed it outside maintenance */
 };
@@ -219,6 +220,9 @@ static void inject_faults(struct run *r)
 		flip_chain(r);
 	if (one_in(w, r->truths[subject].is_maintained ? 80 : 600))
 		r->truths[subject].is_maintained ^= true;
+	for (const struct truth *t = r->truths; t < r->truths + SUBJECTS; t++)
+		if (t->outage != 0 && t->is_maintained)
+			r->outages[t->outage].maintained_ms = w->now_ms;
 	if (one_in(w, 150))
 		n->faults[receiver] = fault;
 	if (one_in(w, 200))
@@ -329,6 +333,10 @@ static bool is_excused(const struct run *r, const struct outage *o)
 {
 	uint64_t margin_ms =
 		SLACK_MS + (r->level == RECEIVER_FAULTS ? 0 : GRACE_MS + ALERT_SKEW_MS);
+	/* Maintenance defers a suppressed alert, so an outage that ends in it may last longer. */
+	bool has_ended_in_maintenance =
+		o->maintained_ms != 0 && o->ended_ms <= o->maintained_ms + margin_ms;
+	uint64_t explained_ms = has_ended_in_maintenance ? o->started_ms : o->ended_ms;
 
 	if (!is_dependent(r, o->subject) || (receivers_of(r, o->subject - 1) & 1) == 0)
 		return false;
@@ -336,7 +344,7 @@ static bool is_excused(const struct run *r, const struct outage *o)
 	for (const struct outage *d = r->outages + 1; d <= r->outages + r->outage_count; d++)
 		if (d->subject == o->subject - 1 && d->is_announced &&
 		    d->started_ms <= o->ended_ms + DEPENDENCY_WAIT_MS + margin_ms &&
-		    o->ended_ms <= d->ended_ms + GRACE_MS + margin_ms)
+		    explained_ms <= d->ended_ms + GRACE_MS + margin_ms)
 			return true;
 	/* An isolated monitor misses a recovery, so the alert that it sends lasts longer. */
 	for (const struct notice *n = r->world.notices;
