@@ -307,7 +307,7 @@ static bool is_overloaded(unsigned status)
 	return status == 429 || status == 503; /* Too Many Requests, Service Unavailable */
 }
 
-/* Return whether an HTTP status means that this message will never be accepted. */
+/* Return whether an HTTP status means that the receiver calls the message invalid. */
 static bool is_rejection(unsigned status)
 {
 	/* Bad Request, Content Too Large, Unprocessable Content */

@@ -76,8 +76,8 @@ bool receiver_matches(const struct receiver *r, const struct incident *i);
 /*
  * Receive the result of an attempt. error is NULL on success. Otherwise it is one line without
  * secrets that includes the other side's text, and is valid during the call. is_rejected means that
- * this message will never be accepted (HTTP status 400, 413 or 422). The callback may start another
- * attempt and release the receiver.
+ * the receiver calls the message invalid (HTTP status 400, 413 or 422). The callback may start
+ * another attempt and release the receiver.
  */
 typedef void receiver_done_fn(void *arg, const struct err *error, bool is_rejected);
 
@@ -98,8 +98,8 @@ struct silence *receiver_silence(const struct receiver *r);
 uint64_t receiver_retry_after_ms(const struct receiver *r);
 
 /*
- * Abort all running attempts of r without calling their callbacks, and kill their commands. Call it
- * at shutdown, after the loop has stopped.
+ * Abort all running attempts of r without calling their callbacks, and kill their commands. This
+ * includes the attempts of other callers, such as test messages.
  */
 void receiver_cancel(struct receiver *r);
 

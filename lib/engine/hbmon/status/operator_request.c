@@ -1,6 +1,6 @@
 /*
  * Parses the requests that `hbmon set`, `hbmon ack` and `hbmon forget` send to a monitor, and
- * applies them to the selected senders, jobs and probes.
+ * applies them to the selected subjects, which may also be monitors and receivers.
  *
  * A request is parsed completely before it is applied, so a malformed request changes nothing.
  */

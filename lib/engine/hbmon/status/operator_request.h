@@ -1,7 +1,7 @@
 /*
  * Applies the requests that `hbmon set`, `hbmon ack` and `hbmon forget` send to a monitor. A
- * request consists of tab-separated words. The last word selects senders, jobs or probes by name,
- * pattern, group or zone (see maintenance_selects).
+ * request consists of tab-separated words. The last word selects subjects by name, pattern, group
+ * or zone (see maintenance_selects).
  *
  *	maintain  MILLISECONDS  SELECTOR	0 ends maintenance
  *	degrade   on|off        SELECTOR
