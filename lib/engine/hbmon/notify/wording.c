@@ -317,16 +317,20 @@ struct wording_totals wording_totals(const struct notification *n)
 	return t;
 }
 
-/* A lost quorum explains other incidents. Other failures of the monitoring itself come last. */
+/*
+ * Return a rank that is lowest for the most important incident: by severity, then by state, and
+ * then by type. A lost quorum explains other incidents, so its type comes first. Other failures of
+ * the monitoring itself come last.
+ */
 static unsigned rank_of(const struct incident *i)
 {
-	static const unsigned types[SUBJECT_TYPES] = {
+	static const unsigned type_ranks[SUBJECT_TYPES] = {
 		[SUBJECT_QUORUM] = 0, [SUBJECT_SENDER] = 1,  [SUBJECT_JOB] = 1,
 		[SUBJECT_PROBE] = 1,  [SUBJECT_MONITOR] = 2, [SUBJECT_RECEIVER] = 3
 	};
 
 	return (i->severity == SEVERITY_CRITICAL ? 0U : 8U) +
-	       (strcmp(i->state, "down") == 0 ? 0U : 4U) + types[i->type];
+	       (strcmp(i->state, "down") == 0 ? 0U : 4U) + type_ranks[i->type];
 }
 
 static int compare_importance(const void *left, const void *right)
