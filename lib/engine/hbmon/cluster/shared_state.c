@@ -49,8 +49,8 @@ const char *const shared_topic_names[SHARED_TOPICS] = {
 };
 
 /*
- * The sum keeps a checkpoint, which is in base64, below the size that the log can load. Less than
- * half of the memory of a sender's entry goes into the checkpoint.
+ * The sum keeps a checkpoint, which is in base64, below about 64 MiB. Less than half of the memory
+ * of a sender's entry goes into the checkpoint.
  */
 static const size_t topic_bytes_max[SHARED_TOPICS_MAX] = {
 	[SHARED_OPERATOR] = 5 << 20,  [SHARED_JOB] = 8 << 20,        [SHARED_PROBE] = 6 << 20,

@@ -24,6 +24,7 @@ struct world {
 	uint64_t file_bytes;
 	uint64_t count, sum, last; /* of the lines that were read */
 	uint64_t total; /* the value that a checkpoint writes */
+	uint64_t padding_mib; /* a checkpoint also writes this many lines of 1 MiB */
 };
 
 static void read_line(void *arg, struct span line)
@@ -42,10 +43,21 @@ static void add_number(struct world *w, uint64_t number)
 	(void)event_log_append(w->log, span_of(digits, num_put(number, digits)));
 }
 
+/* Append the number 0 as a line of 1 MiB. */
+static void add_padding(struct world *w)
+{
+	static char zeros[1 << 20];
+
+	memset(zeros, '0', sizeof(zeros));
+	(void)event_log_append(w->log, span_of(zeros, sizeof(zeros)));
+}
+
 static void write_checkpoint(void *arg)
 {
 	struct world *w = arg;
 
+	for (uint64_t i = 0; i < w->padding_mib; i++)
+		add_padding(w);
 	add_number(w, w->total);
 }
 
@@ -160,6 +172,43 @@ static void test_event_log__rotation_writes_a_checkpoint_and_deletes_the_oldest_
 	assert_int_equal(open_log(&w), 0);
 	assert_true(w.sum >= w.total && w.sum > total);
 	assert_true(w.count < 10);
+	end(&w);
+}
+
+/* A month of history for a few thousand probes is as large. */
+static void test_event_log__a_checkpoint_of_any_size_is_written_and_loaded(void **state)
+{
+	struct world w;
+
+	(void)state;
+	begin(&w, FORMAT_LINE_BYTES + 40);
+	w.padding_mib = 65;
+	add_all(&w, 5); /* the last line causes a rotation */
+	assert_false(event_log_has_failed(w.log));
+	event_log_free(w.log);
+	assert_int_equal(open_log(&w), 0);
+	assert_int_equal(w.count, w.padding_mib + 1);
+	end(&w);
+}
+
+/* The log is rotated only between bursts, so a burst can make a file exceed any limit. */
+static void test_event_log__a_burst_is_limited_in_memory_but_not_on_disk(void **state)
+{
+	uint64_t accepted = 0;
+	struct world w;
+
+	(void)state;
+	begin(&w, UINT64_MAX);
+	add_padding(&w);
+	(void)loop_run(w.loop);
+	for (; !event_log_has_failed(w.log); accepted++) {
+		assert_true(accepted < 100);
+		add_padding(&w);
+	}
+	(void)loop_run(w.loop);
+	event_log_free(w.log);
+	assert_int_equal(open_log(&w), 0);
+	assert_int_equal(w.count, accepted); /* with the first line, and without the last */
 	end(&w);
 }
 
