@@ -234,6 +234,31 @@ static void test_action_queue__no_retry_starts_before_a_removal_is_durable(void 
 	end(&w);
 }
 
+/* Posting the result to a full event queue would deliver the removal, which frees the slot. */
+static void test_action_queue__a_retry_ends_while_a_full_queue_holds_its_removal(void **state)
+{
+	struct world w;
+
+	(void)state;
+	fake_clock_start();
+	fake_clock_set_step_us(100);
+	begin_running(&w);
+	(void)end_first(&w, true);
+	while (w.running_count == 0)
+		(void)loop_run(w.loop);
+	event_queue_flush(w.events);
+	for (int i = 0; i < EVENT_QUEUE_CAPACITY; i++)
+		(void)event_queue_post(w.events, &(struct event){ .name = i == 0 ? "a" : "b" });
+	assert_int_equal(end_first(&w, false), 1);
+	event_queue_flush(w.events);
+	assert_int_equal(action_queue_pending_count(w.actions), 1);
+	assert_int_equal(end_next(&w), 2);
+	event_queue_flush(w.events);
+	assert_true(action_queue_is_idle(w.actions));
+	end(&w);
+	fake_clock_end();
+}
+
 static void test_action_queue__overflow_keeps_the_newest_event_of_a_sender(void **state)
 {
 	struct world w;
