@@ -49,6 +49,9 @@ static bool has_success_since(const struct job_history *h, uint64_t since_ms)
 bool job_rid_is_reused(const struct job_history *h, const struct job_ping *ping,
 		       const struct job_run *run, uint64_t now_ms)
 {
+	/* A run loses its pin when it has been hung for so long that it counts as killed. */
+	if (ping->kind == JOB_PING_START && run->phase == JOB_STARTED && !run->is_pinned)
+		return true;
 	if (run->phase != JOB_ENDED)
 		return false;
 	if (now_ms > run->phase_ms + PING_RETRY_MS)

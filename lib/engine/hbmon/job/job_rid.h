@@ -17,7 +17,10 @@ const struct job_run *job_rid_last_use(const struct job_history *h, uint64_t id)
  */
 uint64_t job_rid_next_id(const struct job_history *h, uint64_t id);
 
-/* Return whether a ping is about a new run, although it has the rid of this run of h. */
+/*
+ * Return whether a ping is about a new run, although it has the rid of this run of h. The runs of h
+ * must have been pinned with job_history_pin.
+ */
 bool job_rid_is_reused(const struct job_history *h, const struct job_ping *ping,
 		       const struct job_run *run, uint64_t now_ms);
 
