@@ -2,7 +2,7 @@
  * Numbers the events of a monitor, and delivers them to all subscribers in order.
  *
  * Events are delivered at the end of the loop iteration, so that subscribers do not run in the
- * middle of a state change.
+ * middle of a state change. The exception is a full queue, which event_queue_post delivers first.
  */
 #include "engine/hbmon/event/event_queue.h"
 

@@ -28,10 +28,12 @@ static int parse_status(struct span text, uint8_t *status)
 	bool is_negative = span_starts(text, SPAN_LITERAL("-"));
 	uint64_t number = 0;
 	int r = num_parse(span_from(text, is_negative), 0, UINT8_MAX, &number);
+	bool is_out_of_range;
 
 	if (r == -EINVAL)
 		return -ENOENT;
-	*status = r < 0 || (is_negative && number > 0) ? 1 : (uint8_t)number;
+	is_out_of_range = r < 0 || (is_negative && number > 0);
+	*status = is_out_of_range ? 1 : (uint8_t)number;
 	return 0;
 }
 
