@@ -75,6 +75,9 @@ static int parse_line(struct config_file *c, struct span line, struct err *err)
 	/* The value follows the "=", and is empty if there is none. */
 	value = span_trim(span_from(line, name.len < line.len ? name.len + 1 : line.len));
 	name = span_trim(name);
+	/* In a line such as "user: NAME:PASSWORD", the name has a secret, and must not be shown. */
+	if (span_find(name, ':') < name.len)
+		return err_set(err, -EINVAL, "expected NAME = VALUE");
 	while (setting < CONFIG_NAMES && !span_equal(name, span_str(names[setting])))
 		setting++;
 	if (setting == CONFIG_NAMES)
