@@ -59,6 +59,10 @@ last_request()
 	assert_output_has CRITICAL
 }
 
+@test "hbmon probe: a command's long output does not displace a warning" {
+	check 1 'but the limit is 1ms' --max-latency 1ms 'exec:sleep 0.2; printf %0600d 0'
+}
+
 @test "hbmon probe: matching a hostile body takes limited time and memory" {
 	serve requests
 	# shellcheck disable=SC2317 # check calls it

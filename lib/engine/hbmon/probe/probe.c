@@ -26,7 +26,7 @@
 
 enum {
 	OUTPUT_BYTES = 1024, /* command output that is kept */
-	PARTIAL_BYTES = 200, /* of the failed addresses, if other warnings must fit after them */
+	LEADING_BYTES = 200, /* of the text in a detail that warnings must fit after */
 	GRACE_MS = 1000, /* from SIGTERM to SIGKILL */
 	TICK_MS = 50,
 	LATENESS_MS = 10, /* a tick that is later than this indicates a stall */
@@ -198,13 +198,14 @@ struct probe_canary *probe_runner_canary(struct probe_runner *r)
 void probe_warn(struct probe_result *result, enum probe_warning warning,
 		enum event_cause_kind cause, const char *text)
 {
+	bool is_first_appended = (result->warnings & ~(1U << PROBE_WARNING_PARTIAL)) == 0;
 	struct err before = result->detail;
 
 	if (result->outcome == PROBE_PASSED)
 		result->cause.kind = cause;
-	/* Shorten a list of failed addresses, so that the new warning fits after it. */
-	if (result->warnings == 1U << PROBE_WARNING_PARTIAL && strlen(before.text) > PARTIAL_BYTES)
-		memcpy(before.text + PARTIAL_BYTES - strlen("..."), "...", sizeof("..."));
+	/* Shorten a command's output or a list of failed addresses, so that all warnings fit. */
+	if (is_first_appended && strlen(before.text) > LEADING_BYTES)
+		memcpy(before.text + LEADING_BYTES - strlen("..."), "...", sizeof("..."));
 	result->outcome = PROBE_DEGRADED;
 	result->warnings |= 1U << warning;
 	(void)err_set(&result->detail, 0, "%s; %s", before.text, text);
