@@ -53,7 +53,8 @@ struct probe_context {
 	struct probe_spec *spec;
 	struct streak streak;
 	uint64_t due_ms;
-	enum probe_outcome last_outcome; /* so that a warning is logged only once */
+	enum probe_outcome last_outcome; /* so that inconclusive checks in a row are logged once */
+	unsigned last_warnings; /* of the previous check, to recognize new ones */
 	bool has_result; /* --once has printed its line */
 	struct out *out;
 	enum exit_code code;
@@ -146,9 +147,10 @@ static void on_done(void *arg, const struct probe_result *r)
 	}
 	if (r->outcome != p->last_outcome && result == STREAK_UNKNOWN)
 		log_warning("%s: check is inconclusive: %s", p->shown_target, r->detail.text);
-	if (r->outcome != p->last_outcome && r->outcome == PROBE_DEGRADED)
+	if (r->outcome == PROBE_DEGRADED && (r->warnings & ~p->last_warnings) != 0)
 		log_warning("%s: degraded: %s", p->shown_target, r->detail.text);
 	p->last_outcome = r->outcome;
+	p->last_warnings = r->outcome == PROBE_DEGRADED ? r->warnings : 0;
 	/* The state changes after `rise` consecutive successes or `fall` consecutive failures. */
 	if (streak_add(&p->streak, result, p->spec->rise, p->spec->fall))
 		print_change(p, r);
