@@ -271,6 +271,7 @@ load ../../lib/tls
 	rpc drain "unix:$PWD/a"
 	run_tool rpc call --no-input -r 0 "$server" job
 	[ "$status" = 69 ] || assert_status 75
+	kill "$served" # the first signal, which does not end the wait
 	: >go
 	wait "$first"
 	wait "$second"
