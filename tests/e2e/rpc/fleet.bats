@@ -232,6 +232,15 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	assert_equal "$(<results/unix:a.out.old)" 123456
 }
 
+@test "rpc fleet: a replay that cannot be written does not replace the complete output" {
+	start_hosts a --state-dir state
+	echo 'seq 100000' >a.sh
+	rpc fleet --id k --output-dir results hosts work
+	run -74 sh -c 'trap "" XFSZ; ulimit -f 64; rpc fleet --id k --output-dir results hosts work'
+	assert_equal "$(<results/unix:a.status)" $'succeeded\t0\toutput truncated'
+	seq 100000 | cmp - results/unix:a.out.old
+}
+
 @test "rpc fleet: every host gets the input, and a key is refused if the input changes" {
 	start_hosts 'a b'
 	echo cksum >all.sh

@@ -177,7 +177,7 @@ int fleet_files_open(struct fleet_files *f, int dir_fd, const char *host, struct
 	int r = fleet_files_close(f, err);
 
 	f->sizes[0] = f->sizes[1] = 0;
-	f->is_truncated = false;
+	f->is_truncated = f->has_write_failed = false;
 	for (int i = 0; i < 2 && r >= 0; i++) {
 		r = create_file(dir_fd, host, suffixes[i], err);
 		f->fds[i] = r < 0 ? -1 : r;
@@ -195,14 +195,17 @@ int fleet_files_write(struct fleet_files *f, int stream, struct span piece, stru
 	}
 	f->sizes[stream] += piece.len;
 	r = fd_write(f->fds[stream], piece);
-	return r < 0 ? err_set_errno(err, r) : 0;
+	if (r == 0)
+		return 0;
+	f->has_write_failed = true;
+	return err_set_errno(err, r);
 }
 
 int fleet_files_finish(struct fleet_files *f, int dir_fd, const struct fleet_host *h,
 		       struct err *err)
 {
 	char line[2 * LIMIT_ERR_BYTES], code[16] = "-";
-	bool is_truncated = f->is_truncated || h->is_truncated;
+	bool is_truncated = f->is_truncated || f->has_write_failed || h->is_truncated;
 	/* The old files may be the only complete copy of the output that was replayed. */
 	bool is_partial_replay = h->is_replayed && is_truncated;
 	int fd, closed, r = fleet_files_close(f, err);

@@ -24,7 +24,8 @@ enum {
 struct fleet_files {
 	int fds[2]; /* standard output and standard error; -1 if not open */
 	uint64_t sizes[2], bytes_max; /* bytes written to each stream, and their limit */
-	bool is_truncated;
+	bool is_truncated; /* a stream has exceeded bytes_max */
+	bool has_write_failed; /* as on a full disk, so that a file is incomplete */
 };
 
 /*
