@@ -35,8 +35,9 @@ struct config_merge {
 };
 
 /*
- * Compute the verb's settings. The result does not refer to the sources. Return 0, or -EINVAL with
- * a message that starts with "PATH:LINE: ". Call config_merge_release after a failure too.
+ * Compute the verb's settings. The result does not refer to the sources. Return 0, -EPERM if other
+ * users have access to a file with a password, or -EINVAL. The message starts with "PATH:LINE: ".
+ * Call config_merge_release after a failure too.
  */
 int config_merge_run(struct config_merge *merge, const struct config_merge_input *input,
 		     struct err *err) __attribute__((warn_unused_result));

@@ -1,6 +1,6 @@
 /*
- * Sends one request about jobs (list, show, attach, tail, cancel or rerun) to an rpc server, and
- * receives the complete response.
+ * Sends one request about jobs (list, show, attach, tail, cancel, rerun or resolve) to an rpc
+ * server, and receives the complete response.
  *
  * Once the server has sent the description of a job, the query reconnects after every lost
  * connection, until its deadline. It resumes where it stopped, so no output and no listed job is

@@ -2,7 +2,7 @@
  * Parses the list of hosts for rpc fleet.
  *
  * Each line has one name, or a range such as web[08-10]. Empty lines are ignored, and a word that
- * starts with '#' begins a comment. A byte order mark and CRLF line ends are accepted.
+ * starts with '#' begins a comment. A line may begin with a byte order mark, and end with CRLF.
  *
  * The list may also be a retry file, in which an earlier run of `rpc fleet` has listed the hosts
  * that did not succeed. Such a file marks a host whose outcome is unknown as "NAME # unknown" or
