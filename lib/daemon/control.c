@@ -295,8 +295,8 @@ bool control_has_hung_up(const struct control_connection *c)
 {
 	struct pollfd p = { .fd = c->fd };
 
-	return poll(&p, 1, 0) >
-	       0; /* only POLLHUP and errors are reported without being requested */
+	/* No event is requested, so poll reports only POLLHUP and errors. */
+	return poll(&p, 1, 0) > 0;
 }
 
 void control_identity(const struct control_connection *c, char text[static CONTROL_IDENTITY_BYTES])
