@@ -170,6 +170,24 @@ expect_stop()
 	cmp S old
 }
 
+@test "ckcheck update: the guard counts the files that a merge of directories overwrites" {
+	fill p/a 12
+	fill p/b 12
+	record
+	mv p/a/* p/b
+	expect_stop '12 of 24 files changed or vanished, and the limit is 6'
+	expect_silence --accept p/b
+
+	# These moves overwrite nothing, and only a few files.
+	fill p/a 12
+	record
+	mv p/b p/c
+	mv p/a p/b
+	expect_silence
+	mv p/b/{1,2,3} p/c
+	expect_silence
+}
+
 @test "ckcheck update: a file that became empty keeps its checksum and its protection" {
 	fill p 40
 	: >p/empty
