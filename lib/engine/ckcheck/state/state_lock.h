@@ -3,7 +3,7 @@
  *
  * The lock is flock(2) on a separate lock file, because the manifest and the state file are
  * replaced during a run and so cannot be locked themselves. The lock file exists only while the
- * lock is held, or after its holder was killed.
+ * lock is held, or after its holder was killed, except on SMB, where it is never removed.
  *
  * The lock file has mode 0600, because any process that can open a file can lock it. When ckcheck
  * runs as root, it gives the lock file to the owner of the directory that contains it.
