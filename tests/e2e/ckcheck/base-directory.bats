@@ -60,3 +60,17 @@ make_copies()
 	run -77 ckcheck update -C orig S "$PWD/origin"
 	[ ! -e S ]
 }
+
+@test "ckcheck: -C is not blamed for a current directory that the user cannot enter" {
+	mkdir closed
+	cp "$(command -v ckcheck)" .
+	# Run the copy through a descriptor, because the user may be unable to reach its path.
+	from_closed_directory() (
+		cd closed && chmod 0 . && as_server_user /proc/self/fd/7 sum -C / dev/null
+	) 7<ckcheck
+	run_tool from_closed_directory
+	chmod 700 closed
+	assert_status 66
+	assert_stderr_has 'cannot open the current directory: permission denied'
+	assert_stderr_has 'cd /'
+}

@@ -26,7 +26,13 @@ bool chdir_enter(struct chdir_scope *scope, const char *dir, const struct subtre
 		return true;
 	/* Keep the directory that is being left open, so that chdir_leave can return to it. */
 	scope->left = fd_open(".", O_PATH | O_DIRECTORY, 0);
-	fd = scope->left < 0 ? scope->left : subtree_open(via, dir, O_PATH | O_DIRECTORY);
+	if (scope->left < 0) { /* for example, after sudo -u in a private home directory */
+		(void)err_hint(&err, err_set_errno(&err, scope->left),
+			       "change to an accessible directory first, as with: cd /");
+		log_error_cause(&err, "cannot open the current directory");
+		return false;
+	}
+	fd = subtree_open(via, dir, O_PATH | O_DIRECTORY);
 	if (fd < 0)
 		r = fd;
 	else
