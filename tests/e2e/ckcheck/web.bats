@@ -191,6 +191,21 @@ start_resume_server()
 	done
 }
 
+@test "ckcheck: a lookup or a comparison does not print the query of a manifest's URL" {
+	echo 1 >other
+	sha256sum other >SHA
+	md5sum other >MD5
+	cksum other >../served/SHA256SUMS.crc
+	for command in "pipe other --manifest $url/SHA256SUMS" \
+		"pipe other --manifest $url/SHA256SUMS.gone" \
+		"check other --manifest $url/SHA256SUMS" "diff SHA $url/SHA256SUMS" \
+		"diff MD5 $url/SHA256SUMS" "diff SHA $url/SHA256SUMS.crc"; do
+		# shellcheck disable=SC2086 # several words
+		run ! ckcheck ${command% *} "${command##* }?SECRET" </dev/null
+		[[ $output == *SHA256SUMS* && $output != *SECRET* ]] || fail "$command: $output"
+	done
+}
+
 @test "ckcheck: the guide's line for a lock file fails unless it has verified every package" {
 	doc_block verify-downloads 'package-lock.json' |
 		sed "s|https://registry.npmjs.org|$url|" >line

@@ -18,6 +18,7 @@
 #include "engine/ckcheck/manifest/move_detect.h"
 #include "engine/ckcheck/manifest/verify.h"
 #include "engine/ckcheck/scan/name_index.h"
+#include "net/http/download.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -128,15 +129,15 @@ static void on_record(void *context, struct span record, const struct manifest_e
 	d->algs[d->side] |= digest->algs;
 }
 
-static enum exit_code load(struct diff *d, const struct verify_config *config, const char *manifest)
+static enum exit_code load(struct diff *d, const struct verify_config *config, const char *manifest,
+			   const char *label)
 {
 	enum exit_code code = manifest_load(config, manifest, on_record, d);
 
 	if (code != EXIT_YES || !d->has_unsupported)
 		return code;
-	log_error_hint(
-		LOG_TEXT("cannot compare %s: it has multipart or simple checksums", manifest),
-		VERIFY_RECREATE_HINT);
+	log_error_hint(LOG_TEXT("cannot compare %s: it has multipart or simple checksums", label),
+		       VERIFY_RECREATE_HINT);
 	return EXIT_MALFORMED;
 }
 
@@ -186,7 +187,7 @@ static bool are_algorithms_compatible(uint32_t old, uint32_t new)
 }
 
 /* Give each file its verdict. Return false, after logging, if the algorithms prevent that. */
-static bool judge_files(struct diff *d, struct opt_operands manifests)
+static bool judge_files(struct diff *d, struct opt_operands labels)
 {
 	/* All algorithms that each manifest may use. */
 	const uint32_t old = d->algs[SIDE_OLD], new = d->algs[SIDE_NEW];
@@ -198,7 +199,7 @@ static bool judge_files(struct diff *d, struct opt_operands manifests)
 		if (file->verdict != VERDICT_INCOMPARABLE && are_algorithms_compatible(old, new))
 			continue;
 		log_error_hint(LOG_TEXT("cannot compare %s with %s: they use different algorithms",
-					manifests.items[SIDE_OLD], manifests.items[SIDE_NEW]),
+					labels.items[SIDE_OLD], labels.items[SIDE_NEW]),
 			       VERIFY_RECREATE_HINT " and the other one's -a ALG");
 		return false;
 	}
@@ -247,7 +248,7 @@ static void find_moved(struct diff *d)
  * Return EXIT_NO if any file differs.
  */
 static enum exit_code report(const struct diff *d, const struct verify_config *config,
-			     struct opt_operands manifests, struct out *out)
+			     struct opt_operands labels, struct out *out)
 {
 	static const char *const names[VERDICT_NONE] = { "CHANGED", "MOVED", "MISSING", "NEW",
 							 "UNREADABLE" };
@@ -267,9 +268,8 @@ static enum exit_code report(const struct diff *d, const struct verify_config *c
 	(void)out_flush(out); /* print rows before the summary; errors are reported at exit */
 	if (code != EXIT_YES && !config->is_status)
 		log_error("%s and %s differ: %llu CHANGED, %llu MOVED, %llu MISSING, %llu NEW",
-			  manifests.items[SIDE_OLD], manifests.items[SIDE_NEW],
-			  counts[VERDICT_CHANGED], counts[VERDICT_MOVED], counts[VERDICT_MISSING],
-			  counts[VERDICT_NEW]);
+			  labels.items[SIDE_OLD], labels.items[SIDE_NEW], counts[VERDICT_CHANGED],
+			  counts[VERDICT_MOVED], counts[VERDICT_MISSING], counts[VERDICT_NEW]);
 	return code;
 }
 
@@ -277,17 +277,22 @@ enum exit_code manifest_diff(const struct verify_config *config, struct opt_oper
 			     struct out *out)
 {
 	struct diff d = { .arena = ARENA_INIT };
+	char *names[SIDE_COUNT] = { download_label(operands.items[SIDE_OLD]),
+				    download_label(operands.items[SIDE_NEW]) };
+	const struct opt_operands labels = { .items = names, .count = SIDE_COUNT };
 	enum exit_code code = EXIT_YES;
 
 	for (d.side = SIDE_OLD; d.side < SIDE_COUNT && code == EXIT_YES; d.side++)
-		code = load(&d, config, operands.items[d.side]);
+		code = load(&d, config, operands.items[d.side], names[d.side]);
 	name_index_release(&d.names);
-	if (code == EXIT_YES && !judge_files(&d, operands))
+	if (code == EXIT_YES && !judge_files(&d, labels))
 		code = EXIT_MALFORMED;
 	if (code == EXIT_YES) {
 		find_moved(&d);
-		code = report(&d, config, operands, out);
+		code = report(&d, config, labels, out);
 	}
+	mem_free(names[SIDE_OLD]);
+	mem_free(names[SIDE_NEW]);
 	arena_release(&d.arena);
 	mem_free(d.files);
 	return code;

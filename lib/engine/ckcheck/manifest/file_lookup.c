@@ -17,6 +17,7 @@
 #include "collections/map.h"
 #include "engine/ckcheck/manifest/entry_name.h"
 #include "engine/ckcheck/scan/unicode_names.h"
+#include "net/http/download.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -41,7 +42,7 @@ struct match {
 };
 
 struct file_lookup {
-	const char *manifest;
+	char *manifest; /* its name in messages */
 	struct opt_operands files;
 	struct map keys[RULE_COUNT]; /* key -> index into matches */
 	struct match *matches; /* RULE_COUNT for each file */
@@ -83,7 +84,7 @@ struct file_lookup *file_lookup_new(const char *manifest, struct opt_operands fi
 	struct file_lookup *l = mem_zalloc(1, sizeof(*l));
 	char *manifest_dir = real_sibling(manifest, "");
 
-	l->manifest = manifest;
+	l->manifest = download_label(manifest);
 	l->files = files;
 	l->matches = mem_zalloc(files.count, RULE_COUNT * sizeof(*l->matches));
 	l->is_bagit = entry_name_is_bagit_manifest(manifest);
@@ -121,6 +122,7 @@ void file_lookup_free(struct file_lookup *l)
 	buf_release(&l->decoded);
 	buf_release(&l->normal);
 	mem_free(l->matches);
+	mem_free(l->manifest);
 	mem_free(l);
 }
 

@@ -48,7 +48,7 @@ enum name_match {
 };
 
 struct manifest_search {
-	const char *manifest;
+	const char *manifest; /* its name in messages */
 	struct manifest_reader reader;
 	struct buf names;
 	struct span name; /* the name to look up */
@@ -160,7 +160,7 @@ static enum exit_code search_manifest(struct manifest_search *s, const struct pi
 			manifest_file_close(fd);
 		}
 		if (r < 0) {
-			log_error_cause(&err, "%s", c->manifest);
+			log_error_cause(&err, "%s", s->manifest);
 			/* -EKEYREJECTED means that the manifest does not match its HMAC. */
 			code = r == -EKEYREJECTED ? EXIT_NO : exit_from_errno(r);
 		}
@@ -172,20 +172,21 @@ static enum exit_code search_manifest(struct manifest_search *s, const struct pi
 
 /*
  * Look up the digests of the file `name` in the manifest c->manifest, and store them in *out. Fail
- * if the name matches no file or several. Errors are logged.
+ * if the name matches no file or several. Errors are logged. `label` is the manifest's name for
+ * messages, and must outlive *out.
  */
-static enum exit_code find_digest(const struct pipe_config *c, const char *name,
+static enum exit_code find_digest(const struct pipe_config *c, const char *label, const char *name,
 				  struct expected_digests *out)
 {
 	const struct verify_config options = { .alg = c->alg };
-	struct manifest_search s = { .reader = verify_manifest_reader(&options, c->manifest),
-				     .manifest = c->manifest,
+	struct manifest_search s = { .reader = verify_manifest_reader(&options, label),
+				     .manifest = label,
 				     .names = BUF_INIT(LIMIT_RECORD_BYTES),
 				     .found = BUF_INIT(LIMIT_RECORD_BYTES),
 				     .decoded = BUF_INIT(LIMIT_RECORD_BYTES),
 				     .normal_name = BUF_INIT(LIMIT_RECORD_BYTES),
 				     .normal_entry = BUF_INIT(LIMIT_RECORD_BYTES),
-				     .is_bagit = entry_name_is_bagit_manifest(c->manifest),
+				     .is_bagit = entry_name_is_bagit_manifest(label),
 				     .name = path_strip_dot(name),
 				     .out = out };
 	enum exit_code code = search_manifest(&s, c);
@@ -199,17 +200,17 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 	if (code != EXIT_YES)
 		return code;
 	if (s.has_mac && c->hmac == NULL)
-		mac_log_unchecked(c->manifest);
+		mac_log_unchecked(label);
 	if (!is_found && s.unsupported.text[0] != '\0') { /* its algorithm is not supported */
 		log_error_cause(&s.unsupported, "cannot verify %s", name);
 		return EXIT_UNAVAILABLE;
 	}
 	if (!is_found) {
-		log_error("%s: no entry for %s", c->manifest, name);
+		log_error("%s: no entry for %s", label, name);
 		return EXIT_NO_INPUT;
 	}
 	if (s.is_ambiguous) {
-		log_error_hint(LOG_TEXT("%s: more than one file is named %s", c->manifest, name),
+		log_error_hint(LOG_TEXT("%s: more than one file is named %s", label, name),
 			       "include the directory in the name");
 		return EXIT_USAGE;
 	}
@@ -221,15 +222,15 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 	if (c->alg < 0 && out->count == 1 && (out->lines[0].algs & s.reader.algs_hint) == 0)
 		out->algs_guess =
 			manifest_guess_algs(out->lines[0].style, out->lines[0].digest_size);
-	out->manifest = c->manifest;
+	out->manifest = label;
 	out->algs_named = c->alg < 0 ? s.reader.algs_hint : 0;
 	/* The file name may also indicate an unsupported algorithm, which explains a mismatch. */
 	if (c->alg < 0 && manifest_is_untagged(out->lines))
-		out->unsupported = manifest_unsupported(span_str(path_name(c->manifest)),
-							out->lines[0].digest_size);
+		out->unsupported =
+			manifest_unsupported(span_str(path_name(label)), out->lines[0].digest_size);
 	if (out->count <= EXPECTED_MAX)
 		return EXIT_YES;
-	log_error("%s: more than %d entries for %s", c->manifest, EXPECTED_MAX, name);
+	log_error("%s: more than %d entries for %s", label, EXPECTED_MAX, name);
 	return EXIT_MALFORMED;
 }
 
@@ -384,12 +385,15 @@ static enum exit_code copy_if_verified(const struct pipe_config *c,
 enum exit_code pipe_verify(const struct pipe_config *c, const char *operand, struct out *out)
 {
 	struct expected_digests expected = { .count = 1 };
+	char *label = c->manifest == NULL ? NULL : download_label(c->manifest);
 	enum exit_code code;
 
 	code = c->manifest == NULL ? expected_parse(operand, c->alg, &expected)
-				   : find_digest(c, operand, &expected);
-	if (code != EXIT_YES)
-		return code;
-	log_if_stdin_is_terminal();
-	return copy_if_verified(c, &expected, out);
+				   : find_digest(c, label, operand, &expected);
+	if (code == EXIT_YES) {
+		log_if_stdin_is_terminal();
+		code = copy_if_verified(c, &expected, out);
+	}
+	mem_free(label);
+	return code;
 }
