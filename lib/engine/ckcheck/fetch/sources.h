@@ -10,7 +10,7 @@
 #include "engine/ckcheck/fetch/plan.h"
 #include "net/http/mirror.h"
 
-/* What all threads share. The caller sets the first five members, and zeroes the others. */
+/* What all threads share. The caller sets the first four members, and zeroes the others. */
 struct sources {
 	const struct download_tls *tls;
 	struct progress *progress;

@@ -31,7 +31,8 @@
 #include "os/directory.h"
 
 /*
- * The symbolic links that are followed for reading. subtree_open_parent follows none in any tree.
+ * The symbolic links that are followed for reading. subtree_open_parent follows none in a tree
+ * that has roots.
  */
 enum subtree_links {
 	SUBTREE_NO_LINKS,
