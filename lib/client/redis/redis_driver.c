@@ -268,6 +268,16 @@ static bool needs_appendfsync(const struct redis_driver *d)
 	       span_equal(d->reply.items[0], SPAN_LITERAL("need-appendfsync"));
 }
 
+/* Return a setting from the names and values that CONFIG GET returns, or else "unknown". */
+static const char *find_setting(const struct resp_reply *pairs, const char *name)
+{
+	for (size_t i = 0; i + 1 < pairs->count; i += 2)
+		if (span_equal(pairs->items[i], span_str(name)) &&
+		    pairs->items[i + 1].data[0] != '\0')
+			return pairs->items[i + 1].data;
+	return "unknown";
+}
+
 /*
  * Read the server's appendfsync setting into d->appendfsync, for the script, which cannot call
  * CONFIG itself. Many hosted servers deny CONFIG to clients too; the setting is then "unknown".
@@ -277,9 +287,10 @@ static enum database_outcome ask_appendfsync(struct redis_driver *d,
 {
 	const struct resp_reply *reply = &d->reply;
 	enum database_outcome outcome;
+	const char *setting;
 
 	redis_connection_queue(d->connection,
-			       (const char *[]){ "CONFIG", "GET", "appendfsync", NULL });
+			       (const char *[]){ "CONFIG", "GET", "*appendfsync*", NULL });
 	outcome = await_reply(d, call, err);
 	if (outcome != DATABASE_ANSWERED)
 		return outcome;
@@ -287,10 +298,12 @@ static enum database_outcome ask_appendfsync(struct redis_driver *d,
 	if (reply->type == RESP_ERROR &&
 	    redis_error_explain(reply->text.data, DATABASE_DENIED, err) == DATABASE_BUSY)
 		return DATABASE_BUSY;
-	/* A successful reply has two items: the name and the value. */
-	(void)snprintf(d->appendfsync, sizeof(d->appendfsync), "%s",
-		       reply->count == 2 && reply->items[1].data[0] != '\0' ? reply->items[1].data
-									    : "unknown");
+	setting = find_setting(reply, "appendfsync");
+	/* With this other setting, Redis syncs nothing while it saves or rewrites its files. */
+	if (strcmp(setting, "always") == 0 &&
+	    strcmp(find_setting(reply, "no-appendfsync-on-rewrite"), "yes") == 0)
+		setting = "not-on-rewrite";
+	(void)snprintf(d->appendfsync, sizeof(d->appendfsync), "%s", setting);
 	return DATABASE_ANSWERED;
 }
 

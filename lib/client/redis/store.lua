@@ -4,7 +4,8 @@
 --	KEYS[1]     {holdfast}:head
 --	ARGV[1]     the sum of 1 if the client accepts a server that may evict or forget keys,
 --	            and 2 if the store must not be created
---	ARGV[2]     the server's appendfsync: empty if the client has not asked, or "unknown"
+--	ARGV[2]     the server's appendfsync: empty if the client has not asked, "unknown", or
+--	            "not-on-rewrite" for "always" together with no-appendfsync-on-rewrite
 --	ARGV[3...]  the request
 --
 -- A script cannot call CONFIG. If ARGV[2] is empty, `inspect` changes nothing and
@@ -1340,7 +1341,10 @@ local function loss_warnings()
 		append(warnings, 'the server has had replicas or has sentinels, and a failover ' ..
 			'can lose writes because replication is asynchronous')
 	end
-	if has_aof() and appendfsync ~= 'always' then
+	if has_aof() and appendfsync == 'not-on-rewrite' then
+		append(warnings, 'no-appendfsync-on-rewrite is yes, ' ..
+			'so a power failure may lose writes')
+	elseif has_aof() and appendfsync ~= 'always' then
 		append(warnings, (appendfsync == 'unknown' and 'appendfsync cannot be read' or
 			'appendfsync is ' .. appendfsync) .. ', so a power failure may lose writes')
 	end

@@ -67,9 +67,12 @@ sets_failover_wait()
 	has_health 0 ok
 	assert_stderr_is ''
 	sets_failover_wait
+	redis_cli primary config set no-appendfsync-on-rewrite yes
+	has_health 0 ok
+	assert_stderr_has 'no-appendfsync-on-rewrite is yes'
 	redis_cli primary config set appendfsync everysec
 	has_health 0 ok
-	assert_stderr_has 'appendfsync'
+	assert_stderr_has 'appendfsync is everysec'
 }
 
 @test "stores: health reports an unreachable database without its password" {
