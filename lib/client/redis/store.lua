@@ -915,11 +915,6 @@ local function can_evict()
 	return info_field('maxmemory') ~= '0' and info_field('maxmemory_policy'):find('^allkeys')
 end
 
--- The backlog outlives the connection of a replica, by an hour with the default configuration.
-local function has_replicas()
-	return info_field('connected_slaves') ~= '0' or info_field('repl_backlog_active') == '1'
-end
-
 -- Return whether one of these commands has run since the server started.
 local function has_run(...)
 	local statistics = call('INFO', 'commandstats')
@@ -933,6 +928,19 @@ end
 
 local function was_promoted()
 	return info_field('master_replid2'):find('[^0]') or has_run('replicaof', 'slaveof')
+end
+
+-- Return whether the server has a replica, or has had one recently. The backlog outlives the
+-- connection of a replica, by an hour with the default configuration.
+local function has_replicas()
+	if info_field('connected_slaves') == '0' and info_field('repl_backlog_active') ~= '1' then
+		return false
+	elseif info:find(',state=online,', 1, true) then
+		return true
+	end
+	-- A backup with redis-cli --rdb also creates a backlog. It sends SYNC, and replicas PSYNC.
+	local has_only_backups = has_run('sync') and not has_run('psync') and not was_promoted()
+	return not has_only_backups
 end
 
 -- Return a time that is not before the server's start. The uptime may be up to a second too high.
@@ -1054,7 +1062,7 @@ end
 local function record_server()
 	set_head('run_id', info_field('run_id'))
 	set_head('replid', info_field('master_replid'))
-	if has_replicas() then
+	if head.had_replicas ~= 1 and has_replicas() then
 		set_head('had_replicas', 1)
 	end
 end

@@ -161,6 +161,15 @@ contend_after_failover()
 	assert_recovering
 }
 
+@test "redis failover: a backup is not taken for a replica, and does not hide one" {
+	start 'repl-diskless-sync-delay 0'
+	redis_cli primary --rdb backup.rdb
+	APPENDFSYNC=always assert_reply 'ok * can_lose 0' inspect
+	redis_add_replica replica
+	redis_kill replica
+	APPENDFSYNC=always assert_reply 'ok * can_lose 1 warning *replicas*' inspect
+}
+
 @test "redis failover: a primary that has been a replica in between waits" {
 	start
 	redis_cli primary replicaof 127.0.0.1 "$(free_port)"
