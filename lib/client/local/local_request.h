@@ -26,7 +26,8 @@ struct local_request {
 
 /*
  * Run a request, and free the items that the previous one returned. A failed commit gives
- * STORE_UNKNOWN, unless the disk is full. After any other failure, the request has had no effect.
+ * STORE_UNKNOWN, unless the disk is full (STORE_FULL) or the store is corrupt or was replaced
+ * (STORE_LOST). After any other failure, the request has had no effect.
  */
 enum store_result local_request_run(struct local_leases *leases, struct local_request *request,
 				    struct err *err);

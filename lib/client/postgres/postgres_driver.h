@@ -1,5 +1,5 @@
 /*
- * The driver for PostgreSQL. Each request is one statement, which calls a function of schema.sql.
+ * The driver for PostgreSQL. Each request is one pipeline, which calls a function of schema.sql.
  * Nothing is kept in the session, so the driver also works through a pooler in transaction mode.
  */
 #ifndef CLIENT_POSTGRES_POSTGRES_DRIVER_H
