@@ -61,6 +61,16 @@ static bool read_key(struct salvage *s, struct local_version *v, struct local_le
 	return found > 0 && s->from.over_count == 0;
 }
 
+/* Copy the lease of a key, unless the new store has it already. An ID of 0 means no lease. */
+static int copy_lease(struct salvage *s, struct local_lease *lease, struct err *err)
+{
+	struct local_lease copied;
+	int found = lease->id == 0 ? 1 : local_leases_find(&s->to, lease->id, &copied, err);
+
+	lease->is_stored = false; /* it is new in this store */
+	return found == 0 ? local_leases_start(&s->to, *lease, err) : found;
+}
+
 /*
  * Copy a key and its lease to the new store. Skip the key if it has been copied before, is
  * unreadable, or has a lease that is over.
@@ -68,7 +78,7 @@ static bool read_key(struct salvage *s, struct local_version *v, struct local_le
 static int copy_key(struct salvage *s, struct local_version v, struct err *err)
 {
 	struct local_state *l = s->to.state;
-	struct local_lease lease = { .id = 0 }, copied;
+	struct local_lease lease = { .id = 0 };
 	struct span row;
 	int r;
 
@@ -76,13 +86,7 @@ static int copy_key(struct salvage *s, struct local_version v, struct err *err)
 	r = local_state_get(l, &row, err); /* 1 if the new store has the key already */
 	if (r != 0 || !read_key(s, &v, &lease))
 		return r < 0 ? r : 0; /* skipping a key is no error */
-	/*
-	 * Copy the lease too, if the key has one and the new store does not have it yet (r is 0).
-	 */
-	r = lease.id == 0 ? 1 : local_leases_find(&s->to, lease.id, &copied, err);
-	lease.is_stored = false; /* it is new in this store */
-	if (r == 0)
-		r = local_leases_start(&s->to, lease, err);
+	r = copy_lease(s, &lease, err);
 	/* The new store's revision must cover the key. It has no history before that. */
 	if (v.item.mod_revision > l->head.revision)
 		l->head.revision = l->head.compacted = v.item.mod_revision;

@@ -40,7 +40,7 @@ struct local_watch {
 
 static_assert(offsetof(struct local_watch, watch) == 0, "the two are cast to each other");
 
-static struct local_store *as_local_watch(struct store *s)
+static struct local_store *as_local_store(struct store *s)
 {
 	return (struct local_store *)s; /* store is the first member */
 }
@@ -70,7 +70,7 @@ enum store_result local_watch_open(struct store *s, const struct store_watch_opt
 	w->keys = (struct kv_keys){ buf_span(&w->key), buf_span(&w->end) };
 	w->wants_prev = options->wants_prev;
 	w->is_delete_only = options->is_delete_only;
-	result = local_request_run(&as_local_watch(s)->leases, &request, err); /* sets revision */
+	result = local_request_run(&as_local_store(s)->leases, &request, err); /* sets revision */
 	if (result != STORE_DONE) {
 		local_watch_free(&w->watch);
 		return result;
@@ -225,7 +225,7 @@ enum store_result local_watch_next(struct store_watch *watch, uint64_t timeout_m
 				   struct store_events *out, struct err *err)
 {
 	struct local_watch *w = (struct local_watch *)watch;
-	struct local_store *l = as_local_watch(watch->store);
+	struct local_store *l = as_local_store(watch->store);
 	struct local_request request = { .mode = ROWS_READ, .body = next_body, .arg = w };
 	uint64_t start_ms = clock_now_ms(), passed_ms = 0;
 
