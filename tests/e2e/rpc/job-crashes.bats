@@ -479,7 +479,13 @@ start_dying()
 	run_tool rpc attach "$server" "$first"
 	assert_stderr_has truncated
 	log_has "id=$first .*outcome=ok .*dropped_bytes="
+	head -c 1M /dev/zero >>"$filler" || :
+	truncate -s -8K "$filler" # some blocks are free, but too few for a job
+	bearer b -d ''
+	assert_reply 503 'no space left'
+	run -22 curl -sf --unix-socket socket http://localhost/readyz
 	rm "$filler"
+	curl -sf --unix-socket socket http://localhost/readyz
 	submit b input
 	assert_job "$job" 0
 	assert_runs 'a binput'
