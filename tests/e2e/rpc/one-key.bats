@@ -120,6 +120,25 @@ start_blocked()
 	assert_run_count 1
 }
 
+@test "rpc: a submission is not acknowledged with a call that can still leave the queue" {
+	# shellcheck disable=SC2016 # the script expands $1
+	echo '[ "$1" != slow ] || exec timeout 300 tail -f /dev/null; echo run >>runs' >work
+	offer work 'sh work' 'argument = word any' 'concurrency = 1'
+	serve
+	slow=$(rpc call --detach --no-input "$server" work slow)
+	rpc call --no-input --id k "$server" work a 3>&- &
+	caller=$!
+	wait_until 30 has_count waiting 1
+	rpc call --detach --no-input --id k "$server" work a >id 3>&- &
+	submitter=$!
+	run ! rpc call --detach --no-input -t 1s --id k "$server" work a
+	kill "$caller"
+	wait "$submitter"
+	rpc cancel "$server" "$slow"
+	run -0 rpc attach "$server" "$(cat id)"
+	assert_run_count 1
+}
+
 @test "rpc: the key of a job that was canceled in the queue runs only by a rerun" {
 	start_blocked
 	id=$(rpc call --detach --no-input --id k "$server" work a)

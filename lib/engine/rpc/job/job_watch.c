@@ -87,13 +87,23 @@ bool job_watch_pass(struct job_watch *w, int stream, struct span piece)
 	       w->is_released;
 }
 
+/*
+ * Return whether w is a background submission that has found its key held by a connected client's
+ * call. Until that call starts, its client can withdraw it, so it must not be acknowledged.
+ */
+static bool relies_on_call(const struct job_watch *w)
+{
+	return w->awaits_acceptance && w->calls.on_end == NULL && w->job->record.is_keyed_call;
+}
+
 void job_watch_settle_all(struct live_job *j)
 {
 	for (struct job_watch *w = j->table->watches; w != NULL; w = w->next) {
 		if (w->job != j)
 			continue;
 		job_describe(j, &w->info);
-		w->is_rejected = j->awaits_acceptance && j->record.info.state == CALL_JOB_REFUSED;
+		w->is_rejected = j->record.info.state == CALL_JOB_REFUSED &&
+				 (j->awaits_acceptance || relies_on_call(w));
 		w->was_direct_submitter = j->submitter == w;
 		w->job = NULL;
 	}
@@ -138,6 +148,8 @@ static void answer_submitter(struct job_watch *w)
 {
 	if (w->job != NULL && w->job->phase <= JOB_PHASE_ACCEPTING)
 		return; /* its first record is not durable yet */
+	if (w->job != NULL && w->job->phase == JOB_PHASE_WAITING && relies_on_call(w))
+		return;
 	w->awaits_acceptance = false;
 	/* This is the last callback, unless the submitter goes on to follow the job. */
 	w->is_released = w->is_rejected || w->calls.on_end == NULL;
