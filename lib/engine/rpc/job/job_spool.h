@@ -8,8 +8,9 @@
  *	ID.events	a FIFO: the runner writes a byte after new output, and closes it by exiting
  *	ID.control	a FIFO: each byte is a request to the runner (enum job_runner_request)
  *
- * ID.out remains after the job has ended, and so does ID.in unless the job has succeeded. Each
- * piece of output is stored as the number of its stream (u8), its size minus 1 (u16) and its bytes.
+ * After the job has ended, ID.out remains if it has output, and ID.in unless the job has succeeded.
+ * Each piece of output is stored as the number of its stream (u8), its size minus 1 (u16) and its
+ * bytes.
  *
  * Functions that return int return 0 or a descriptor, or a negative errno.
  */

@@ -18,7 +18,7 @@
  * CALL_NO_METHOD       method is NULL
  * CALL_DENIED          the caller or an argument is not allowed
  * CALL_NOT_REPEATABLE  a repeated call has no key, and the method is not idempotent
- * CALL_NOT_RUNNABLE    the program fails trust_check_program_path
+ * CALL_NOT_RUNNABLE    the method's user is missing, or its program fails trust_check_program_path
  */
 bool admit_call(const struct method *method, const struct call_start *start,
 		const struct caller *caller, struct call_refused *why, struct err *reason)

@@ -27,7 +27,7 @@ struct authenticator {
 /*
  * Authenticate the peer of a Unix socket by SO_PEERCRED. caller->uid is set even if the user is
  * rejected. Return 0, -EAGAIN if the user's name cannot be looked up, or -EACCES unless the user is
- * root, the server's user, or named by the allow key of a method.
+ * root, the server's user, or named by the allow or operator key of a method.
  */
 int authenticate_unix_peer(struct authenticator *a, int fd, struct caller *caller)
 	__attribute__((warn_unused_result));
