@@ -135,14 +135,21 @@ int condition_check(const struct condition *c, struct span value, struct err *er
 	return check_values(c, &value, 1, &index, err);
 }
 
+static bool begins_with_dash(const char *pattern)
+{
+	if (pattern[0] == '^')
+		return pattern[1] == '-';
+	return pattern[0] == '-';
+}
+
 /* Refuse values that a command could take for options, unless the condition spells out the dash. */
 static int check_dashes(const struct condition *c, const struct span *values, size_t count,
 			size_t *index_out, struct err *err)
 {
 	if (c->kind == CONDITION_IS || c->kind == CONDITION_IN)
 		return 0; /* the condition lists the exact values */
-	if (c->operand[c->operand[0] == '^' ? 1 : 0] == '-')
-		return 0; /* the pattern begins with "-" or "^-" */
+	if (begins_with_dash(c->operand))
+		return 0;
 	for (*index_out = 0; *index_out < count; ++*index_out)
 		if (span_starts(values[*index_out], SPAN_LITERAL("-")))
 			return err_set(err, -EACCES, "%s must not start with \"-\"", c->name);
