@@ -4,8 +4,8 @@
  *
  * The shell performs a step's redirections even when the step is skipped. For example, `once step
  * dump -- pg_dump >file` would empty the file on resumption. A step's descriptors do not reveal
- * whether its output is data that the script needs or only a log, so they are inspected only to
- * refuse a step, and never to decide what is stored.
+ * whether its output is data that the script needs or only a log, so only --value makes it data.
+ * Apart from refusals, the descriptors decide only whether 2>&1 adds standard error to that value.
  */
 #ifndef ONCE_REFUSAL_H
 #define ONCE_REFUSAL_H
