@@ -57,7 +57,7 @@ static bool consume_bytes(struct image *image, uint32_t size, bool is_data, uint
 static int test_chunk(struct image *image, uint32_t *type, struct err *err)
 {
 	struct wire w = wire_reader(byte_reader_peek(image->reader, HEAD_BYTES));
-	uint32_t length = wire_u32(&w), crc = 0;
+	uint32_t length = wire_u32(&w), crc = 0, stored_crc;
 
 	*type = wire_u32(&w);
 	if (wire_error(&w) < 0)
@@ -70,7 +70,10 @@ static int test_chunk(struct image *image, uint32_t *type, struct err *err)
 	    !consume_bytes(image, length, *type == TYPE_IDAT, &crc))
 		return byte_reader_fail(image->reader, err, "the image is truncated");
 	w = wire_reader(byte_reader_peek(image->reader, SUM_BYTES));
-	if (crc != wire_u32(&w))
+	stored_crc = wire_u32(&w);
+	if (wire_error(&w) < 0)
+		return byte_reader_fail(image->reader, err, "the image is truncated");
+	if (crc != stored_crc)
 		return byte_reader_fail(image->reader, err, "the CRC-32 of a chunk differs");
 	byte_reader_skip(image->reader, SUM_BYTES);
 	return 0;

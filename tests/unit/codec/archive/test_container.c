@@ -341,6 +341,15 @@ static void test_container__png_corruption_and_truncation_are_detected(void **st
 	}
 }
 
+static void test_container__a_png_chunk_that_lacks_its_crc_of_zero_is_truncated(void **state)
+{
+	const struct span cut = SPAN_LITERAL("\x89PNG\r\n\x1a\n\0\0\0\4tEXt\x18\xcf\x9b\xfb");
+
+	(void)state;
+	assert_int_equal(crc32_gzip(0, span_from(cut, 12)), 0);
+	assert_int_equal(read_container(CONTAINER_PNG, cut, false), -EBADMSG);
+}
+
 static void test_container__the_format_is_detected_by_magic_and_then_by_name(void **state)
 {
 	static const struct {
