@@ -56,12 +56,12 @@ static void test_gz__empty_input_works_and_a_full_buffer_is_reported(void **stat
 
 static void test_gz__incompressible_data_expands_only_slightly(void **state)
 {
-	static const size_t sizes[] = { 1, 100, 32768, 65535, 65537, 1000003, 4 << 20 };
-	struct buf in = BUF_INIT(4 << 20), packed = BUF_INIT(5 << 20), out = BUF_INIT(5 << 20);
+	static const size_t sizes[] = { 1, 100, 32768, 65535, 65537, 1000003, 7 << 20 };
+	struct buf in = BUF_INIT(7 << 20), packed = BUF_INIT(8 << 20), out = BUF_INIT(8 << 20);
 	uint64_t seed = 7;
 
 	(void)state;
-	while (in.size < 4 << 20) {
+	while (in.size < 7 << 20) {
 		uint64_t noise = unit_random(&seed);
 
 		buf_add(&in, span_of(&noise, sizeof(noise)));
