@@ -1,8 +1,8 @@
 /*
  * Assembles the original contents of a file from located and reconstructed PAR2 blocks.
  *
- * Each block is checked against its CRC once more as it is written, because its source may have
- * changed since it was located.
+ * When a whole file is written, each block is checked against its CRC once more, because its source
+ * may have changed since it was located. A patch copies no located blocks, and needs no such check.
  */
 #include "engine/ckcheck/par2/rebuild.h"
 
