@@ -93,7 +93,7 @@ static void release_old_sets(struct renewal *renewal)
 	}
 }
 
-static bool is_every_file_covered(const struct renewal *renewal)
+static bool has_every_file_a_set(const struct renewal *renewal)
 {
 	for (size_t i = 0; i < renewal->r->line_count; i++)
 		if (set_links_is_file(renewal->r, i) && set_links_first(renewal->r, i) == NULL &&
@@ -108,16 +108,16 @@ static bool is_every_file_covered(const struct renewal *renewal)
  */
 static void remove_unused_sets(struct renewal *renewal)
 {
-	int is_covered = -1; /* not known yet */
+	int all_have_sets = -1; /* the result of has_every_file_a_set, or -1 before it is needed */
 
 	for (size_t i = 0; i < renewal->old_count; i++) {
 		const struct recovery_set *set = &renewal->r->sets[i];
 
 		if (!is_obsolete(renewal, i))
 			continue;
-		if (set->member_count == 0 && is_covered < 0)
-			is_covered = is_every_file_covered(renewal);
-		if (set->member_count > 0 || is_covered > 0)
+		if (set->member_count == 0 && all_have_sets < 0)
+			all_have_sets = has_every_file_a_set(renewal);
+		if (set->member_count > 0 || all_have_sets > 0)
 			remove_set(renewal, i);
 	}
 }
