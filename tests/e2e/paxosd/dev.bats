@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # paxosd --dev, which runs a local development cluster.
-# shellcheck disable=SC2154 # status, output and stderr are set by run
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run, or in the same shell
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -30,6 +30,26 @@ teardown()
 	run_tool paxosd --dev 1 --data gone/data
 	assert_status 66
 	assert_stderr_has 'gone/data'
+}
+
+has_ended()
+{
+	! kill -0 "$1" 2>/dev/null
+}
+
+@test "paxosd: a --dev cluster exits on SIGTERM although its members cannot restart" {
+	local name
+
+	start_cluster --data kept
+	rm kept/dev.key
+	for name in n1 n2 n3; do
+		signal_member KILL "$name"
+	done
+	wait_until 60 grep -q 'dev.key: no such file' log
+	kill "$cluster_pid"
+	wait_until 60 has_ended "$cluster_pid" || kill -KILL "$cluster_pid"
+	wait "$cluster_pid"
+	cluster_pid=
 }
 
 @test "paxosd: a --dev cluster with --data resumes from that data" {

@@ -238,12 +238,30 @@ static void print_members(const struct dev *d, struct out *out)
 	(void)out_flush(out); /* errors are reported at exit */
 }
 
+/* Reap a member that has died, and return it. Return NULL if there is none. */
+static struct dev_member *reap_member(struct dev *d)
+{
+	pid_t pid;
+
+	while ((pid = waitpid(-1, NULL, WNOHANG)) > 0) {
+		for (size_t i = 0; i < d->count; i++) {
+			if (d->members[i].pid == pid) {
+				d->members[i].pid = 0;
+				return &d->members[i];
+			}
+		}
+	}
+	return NULL;
+}
+
 /* Restart members that die, until this process receives a termination signal. */
 static void supervise_members(struct dev *d, const sigset_t *signals)
 {
-	struct timespec restart_delay = { .tv_nsec = REST_MS * 1000000 };
-	pid_t pid;
+	const struct timespec restart_delay = { .tv_nsec = REST_MS * 1000000 };
+	sigset_t terminating = *signals;
+	struct dev_member *m;
 
+	sigdelset(&terminating, SIGCHLD);
 	for (;;) {
 		int signal_number = sigwaitinfo(signals, NULL);
 
@@ -251,17 +269,12 @@ static void supervise_members(struct dev *d, const sigset_t *signals)
 			continue; /* interrupted by a stop or a suspend */
 		if (signal_number != SIGCHLD)
 			return;
-		while ((pid = waitpid(-1, NULL, WNOHANG)) > 0) {
-			for (size_t i = 0; i < d->count; i++) {
-				struct dev_member *m = &d->members[i];
-
-				if (m->pid != pid)
-					continue;
-				DAEMON_LOG(d->log, WARNING, "dev", "member died", "member",
-					   m->name);
-				(void)nanosleep(&restart_delay, NULL);
-				(void)start(d, m); /* a failure raises SIGCHLD again */
-			}
+		/* Members that cannot start keep this loop busy, so it must accept signals too. */
+		while ((m = reap_member(d)) != NULL) {
+			DAEMON_LOG(d->log, WARNING, "dev", "member died", "member", m->name);
+			if (sigtimedwait(&terminating, NULL, &restart_delay) > 0)
+				return;
+			(void)start(d, m); /* a failure raises SIGCHLD again */
 		}
 	}
 }
