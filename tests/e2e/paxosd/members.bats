@@ -263,6 +263,26 @@ clients_find()
 	done
 }
 
+@test "members: a removed member waits for its disk until the second signal" {
+	compile_preload bad_disk
+	choose_net
+	launch a 1 --cluster "$(list_of a b c)" --protocol raft
+	launch b 2 --cluster "$(list_of a b c)" --protocol raft
+	LD_PRELOAD=$PWD/bad_disk.so BAD_DISK=$PWD/bad \
+		launch c 3 --cluster "$(list_of a b c)" --protocol raft
+	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379
+	wait_until 120 paxosctl put -t 5s -s "http://$net.3:2379" color red
+	mkfifo bad
+	wait_until 120 paxosctl put -t 5s color blue
+	exec 5>bad # blocks until c syncs
+	paxosctl member remove -t 2m c
+	wait_until 120 grep -q 'removed from the cluster' c.log
+	kill "$pid_c"
+	wait_until 120 grep -q 'daemon: ending' c.log
+	end_member c
+	assert_status 77
+}
+
 @test "members: no request fails twice during a rolling restart" {
 	local protocol name
 

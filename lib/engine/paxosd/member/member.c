@@ -66,7 +66,8 @@ struct member_context {
 	struct audit *audit;
 	struct metrics_server *metrics_server; /* NULL without --metrics */
 	struct loop_timer *check_timer, *drain_timer;
-	uint64_t drain_until_ms;
+	uint64_t drain_until_ms; /* 0 until a shutdown has begun */
+	bool was_signaled; /* SIGTERM or SIGINT has arrived */
 	uint64_t hand_over_ms; /* when to try the next candidate; 0: no transfer is pending */
 	struct cluster_members members; /* the member list as last passed to `peers` */
 	struct cluster_member self; /* this member; its client URLs derive from its peer address */
@@ -476,11 +477,14 @@ static void on_signal(void *arg)
 {
 	struct member_context *m = arg;
 
-	if (m->drain_until_ms != 0) { /* second signal: do not wait for the disk */
+	if (m->was_signaled) { /* second signal: do not wait for the disk */
 		log_queue_flush();
 		_exit((int)m->code);
 	}
+	m->was_signaled = true;
 	DAEMON_LOG(m->log, INFO, "daemon", "ending");
+	if (m->drain_until_ms != 0)
+		return; /* the member's removal has already started the shutdown */
 	transfer_leadership(m);
 	start_shutdown(m);
 }
@@ -520,7 +524,6 @@ static void check_periodically(void *arg)
 	check_directory(m);
 	replica_status(m->replica, &status);
 	set_members(m, status.peers);
-	/* drain_until_ms is 0 until a shutdown has begun. */
 	if (status.is_removed && m->drain_until_ms == 0) {
 		DAEMON_LOG(m->log, ERROR, "cluster",
 			   "exiting because this member was removed from the cluster", "name",

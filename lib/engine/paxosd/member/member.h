@@ -17,7 +17,7 @@
  * - a storage failure (EXIT_IO);
  * - the store differs from that of the majority (EXIT_MALFORMED);
  * - a peer reports that this member has lost its data directory (EXIT_DENIED);
- * - a signal arrives during shutdown, or a background job such as a name lookup is still running
+ * - a second SIGTERM or SIGINT arrives, or a background job such as a name lookup is still running
  *   after shutdown (the status that would have been returned).
  */
 enum exit_code member_run(struct settings *settings, struct daemon_settings *source,
