@@ -264,3 +264,11 @@ auth()
 	run ! grep 'name server' log
 	finish
 }
+
+@test "paxosd: a file named new also marks a first start in the default data directory" {
+	mkdir -m 700 a.paxosd
+	touch a.paxosd/new
+	start_joined -n a -l 127.0.0.1:0
+	[ ! -e a.paxosd/new ]
+	finish
+}

@@ -173,6 +173,8 @@ static int resolve_identity(struct settings *settings, struct err *err)
 	(void)snprintf(default_path, sizeof(default_path), "./%s.paxosd", settings->name);
 	settings->data = c->data == NULL ? mem_copy(default_path, strlen(default_path))
 					 : mem_copy(c->data, strlen(c->data));
+	if (c->data == NULL && is_marked_new(settings->data))
+		settings->is_new = true; /* the default directory depends on the name */
 	/* A member that joined keeps the name it was added with, even in the default directory. */
 	if (c->cluster != NULL && c->name == NULL && identity_read(&stored, settings->data))
 		memcpy(settings->name, stored.name, sizeof(settings->name));
