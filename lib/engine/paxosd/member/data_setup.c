@@ -68,12 +68,11 @@ static int choose_identity(struct data_setup *setup, const struct settings *sett
 			       settings->data);
 	setup->first = settings->members;
 	/* The cluster ID is the hash of --cluster, or else random. It must not be 0. */
-	if (identity->cluster == 0)
+	identity->cluster = settings->cluster;
+	if (identity->cluster == 0) {
 		random_fill(&identity->cluster, sizeof(identity->cluster));
-	if (settings->cluster == 0)
 		identity->cluster |= 1;
-	else
-		identity->cluster = settings->cluster;
+	}
 	return 0;
 }
 
