@@ -190,6 +190,20 @@ signal_guard()
 	flock -n seen true
 }
 
+@test "dlock: killing the command's processes spares the children that dlock has inherited" {
+	cat >./command <<-'END'
+		setsid bash await never &
+		echo $! >daemon
+		read -r _ _ _ guard _ </proc/$PPID/stat
+		kill -KILL "$guard" $PPID
+	END
+	run -121 bash -c 'bash await never >/dev/null 2>&1 & echo $! >sidecar
+		exec dlock job -- sh command 2> >(cat >log)' 3>&-
+	has_exited "$(cat daemon)"
+	run ! has_exited "$(cat sidecar)"
+	wait_until 60 grep -q "the lock was lost" log
+}
+
 @test "dlock: a daemon of a guarded command does not block later guards" {
 	dlock guard seen 5 -- sh -c 'setsid bash await never & echo $! >pid' 2>err 3>&-
 	timeout 20 dlock guard seen 6 -- true
