@@ -204,6 +204,14 @@ signal_guard()
 	wait_until 60 grep -q "the lock was lost" log
 }
 
+@test "dlock: a signal ends the wait for a background process that is stopped" {
+	dlock job -- sh -c 'bash await never & kill -STOP $!' 2>err 3>&- &
+	local tool=$!
+	wait_until 60 grep -q "waiting for processes" err
+	kill -TERM "$tool"
+	wait_until 20 has_exited "$tool"
+}
+
 @test "dlock: a daemon of a guarded command does not block later guards" {
 	dlock guard seen 5 -- sh -c 'setsid bash await never & echo $! >pid' 2>err 3>&-
 	timeout 20 dlock guard seen 6 -- true
