@@ -264,3 +264,16 @@ is_refused()
 	call 0
 	effects_are whole-supplied
 }
+
+@test "once: a terminal that has closed does not turn a success into a write error" {
+	python3 - <<-'END'
+		import os, pty, subprocess
+		master, terminal = pty.openpty()
+		tool = subprocess.Popen(["once", "job", "-c", "echo; cat >&2"],
+		    stdin=subprocess.PIPE, stdout=terminal, stderr=terminal)
+		os.read(master, 1)
+		os.close(master)
+		tool.communicate(b"late\n")
+		exit(tool.returncode)
+	END
+}
