@@ -39,7 +39,7 @@ enum trust_links {
  *
  *	-EACCES		the file is not trusted, or a link on the way is not (os/safe_path.h)
  *	-EINVAL		a configuration is not a regular file
- *	-EPERM		a secret has the wrong mode or owner
+ *	-EPERM		a secret has the wrong mode
  *	-ESPIPE		an input is a named pipe, whose writer might never arrive
  */
 int trust_open(const char *path, enum trust_use use, mode_t *mode_out, struct err *err)
