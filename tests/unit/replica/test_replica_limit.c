@@ -5,6 +5,7 @@
 #include "replica/node.h"
 
 #include "base/num.h"
+#include "core/kv/limit.h"
 #include "unit/unit.h"
 
 #include "unit/fake_clock.h"
@@ -292,6 +293,48 @@ static void test_replica_limit__forwarded_writes_do_not_starve_those_of_the_lead
 	replicas_until(&c, all_answered);
 	assert_in_range(flood.done, 1, 2 * FLOOD_CLIENTS);
 	replica_cancel(flood.follower, &flood);
+	replicas_end(&c);
+	free(value);
+}
+
+static void count_too_large(void *arg, enum replica_result result, const struct kv_reply *reply)
+{
+	uint32_t *rejected = arg;
+
+	(void)reply;
+	assert_int_equal(result, REPLICA_TOO_LARGE);
+	(*rejected)++;
+}
+
+/* The first size fits into the buffer of the open batch, and the second overflows it. */
+static void test_replica_limit__an_oversized_write_leaves_its_batch_intact(void **state)
+{
+	static const size_t sizes[] = { LIMIT_KV_ENTRY_BYTES, 3 * LIMIT_KV_ENTRY_BYTES };
+	struct kv_op op = kvs_put_op("large", "");
+	const struct kv_entry entry = { .type = KV_ENTRY_WRITE,
+					.program = { .ops = &op, .op_count = 1 } };
+	char *value = calloc(1, sizes[1]);
+	struct kv_status before, after;
+	struct replicas c = { 0 };
+	struct tally t = { 0 };
+	uint32_t rejected = 0;
+
+	(void)state;
+	assert_non_null(value);
+	replicas_make(&c, "raft", 1);
+	c.user = &t;
+	kv_status(replica_kv(c.members[0].replica), &before);
+	for (size_t i = 0; i < 2; i++) {
+		op.put.value = span_of(value, sizes[i]);
+		put(&c, "before", "1");
+		replica_write(c.members[0].replica, &entry, REPLICAS_PATIENCE_MS, count_too_large,
+			      &rejected);
+		put(&c, "after", "2");
+		replicas_until(&c, all_answered);
+	}
+	kv_status(replica_kv(c.members[0].replica), &after);
+	assert_int_equal(rejected, 2);
+	assert_int_equal(after.revision - before.revision, t.done);
 	replicas_end(&c);
 	free(value);
 }
