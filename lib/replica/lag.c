@@ -52,12 +52,11 @@ void replica_lag_update(struct replica_lag *lag)
 	if (lag->id == 0 || is_far(lag))
 		return;
 	if (is_late(lag) && lag->index == 0)
-		ask_leader(
-			lag); /* with the same ID, because the response may still be on its way */
+		ask_leader(lag); /* with the same ID, because the response may still arrive */
 	else if (is_late(lag))
 		replica_lag_measure(lag); /* catching up took so long that the response is stale */
 	else if (lag->index != 0)
-		lag->id = lag->index = 0;
+		lag->id = lag->index = 0; /* this member has caught up */
 }
 
 bool replica_lag_is_suspected(const struct replica_lag *lag)

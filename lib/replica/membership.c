@@ -230,16 +230,18 @@ static void send_to_leader(struct replica_membership *membership,
 static bool has_majority(const struct replica_membership *membership,
 			 const struct cluster_members *members)
 {
-	uint32_t there = 0;
+	uint32_t reachable_voters = 0;
 
 	for (uint32_t i = 0; i < members->count; i++) {
 		uint64_t id = members->all[i].id;
 
-		there += members->all[i].role == CORE_VOTER &&
-			 (id == membership->node->config.self ||
-			  replica_node_session(membership->node, id) != 0);
+		if (members->all[i].role != CORE_VOTER)
+			continue;
+		if (id == membership->node->config.self ||
+		    replica_node_session(membership->node, id) != 0)
+			reachable_voters++;
 	}
-	return there > cluster_members_count(members, CORE_VOTER) / 2;
+	return reachable_voters > cluster_members_count(members, CORE_VOTER) / 2;
 }
 
 static enum cluster_refusal compute_members(const struct replica_membership *membership,
