@@ -12,6 +12,7 @@
 #include "engine/hashring/input.h"
 #include "engine/hashring/keys.h"
 #include "engine/hashring/zones.h"
+#include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
 #include "bin/hashring/output.h"
@@ -135,7 +136,10 @@ static enum exit_code report(const struct part *part, const struct err *err)
 	return EXIT_IO;
 }
 
-/* Flush all files, and only then rename them into place. */
+/*
+ * Write and sync all files, and only then rename them into place. On NFS, a full disk may be
+ * reported only by the sync.
+ */
 static enum exit_code commit_parts(struct split *s)
 {
 	struct err err;
@@ -143,6 +147,8 @@ static enum exit_code commit_parts(struct split *s)
 	for (uint32_t i = 0; i < s->node_count; i++) {
 		int r = out_flush(&s->parts[i].out);
 
+		if (r == 0)
+			r = fd_sync(s->parts[i].file.fd);
 		if (r < 0) {
 			err_set_errno(&err, r);
 			return report(&s->parts[i], &err);

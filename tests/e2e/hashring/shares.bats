@@ -158,6 +158,14 @@ nodes() {
 	assert_equal "$(cat share-a share-b | grep -cx '# empty share')" 1
 }
 
+@test "hashring split: no file is replaced if the last one cannot be synced" {
+	needs_strace
+	echo kept | tee share-a >share-b
+	run -74 strace -o trace -e inject=fsync:error=ENOSPC:when=2 \
+		hashring split -N a,b -o share-%n <<<key
+	assert_equal "$(cat share-a share-b)" $'kept\nkept'
+}
+
 @test "hashring split: a node's name cannot lead out of the output directory" {
 	mkdir parts
 	run -64 hashring split -N .. -o parts/%n/x <<<key
