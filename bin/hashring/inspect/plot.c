@@ -257,8 +257,8 @@ static enum exit_code plot_run(const void *config, struct opt_operands operands,
 	if (ring_count < 2) {
 		plot(NULL, &old, out);
 	} else {
-		choice = (struct ring_choice){ .path = operands.items[operands.count - 1],
-					       .layout = c->ring.layout };
+		choice.path = operands.items[operands.count - 1];
+		choice.nodes = NULL;
 		code = loaded_ring_open_replicated(&new, &choice, reads_keys, &c->replicas);
 		if (code == EXIT_YES) {
 			plot(&old, &new, out);

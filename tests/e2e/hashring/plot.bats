@@ -38,6 +38,12 @@ height() {
 	assert_equal "$(head -n 1 texts)" 'No data moves'
 }
 
+@test "hashring plot: --vnodes applies to both rings" {
+	printf '%s\n' a b c >list
+	texts --vnodes 40 list list
+	assert_equal "$(head -n 1 texts)" 'No data moves'
+}
+
 @test "hashring plot: points out moves between unchanged nodes" {
 	printf '%s\n' 'a 6' 'b 3' 'c 2' >old
 	cat old - <<<'d 1' >new
