@@ -21,6 +21,16 @@ ring_of() {
 	[[ $stderr != *skipped* ]]
 }
 
+@test "hashring import: least_conn is also an argument of nginx's random" {
+	other() {
+		echo "upstream a { $1 server x; } upstream b { hash k; server y; }" |
+			hashring import --from nginx
+	}
+	run -0 other 'random two least_conn;'
+	run -65 other 'random two least_conn'
+	run -65 other 'random least_conn;'
+}
+
 @test "hashring import: a libketama server list becomes a ring file with layout ketama" {
 	printf '# Server Mem\n10.0.1.1:11211\t600\n10.0.1.2:11211 300\n' >servers
 	ring_of ketama '10.0.1.1:11211 weight=600' '10.0.1.2:11211 weight=300'
