@@ -342,6 +342,10 @@ static bool can_hash_key(const struct export_config *c, const struct ring_spec *
 		log_error("--hash-key %s: haproxy needs a hashing balance method, such as "
 			  "'url_param id'",
 			  c->key);
+	else if (haproxy_hashes_binary(span_str(c->key)))
+		log_error("--hash-key %s: haproxy hashes this value in binary form, so it would "
+			  "place keys differently from this ring",
+			  c->key);
 	else if (!balance_equal(&given, &s->balance))
 		log_error_hint(LOG_TEXT("--hash-key %s: haproxy would place keys differently from "
 					"this ring",

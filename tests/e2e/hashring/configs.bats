@@ -143,6 +143,22 @@ ring_of() {
 	run -65 hashring import --from nginx <<<'upstream u { hash $binary_remote_addr; server a; }'
 }
 
+@test "hashring import and export: an address or number that haproxy hashes as binary is refused" {
+	ring_of haproxy 'a:1 id=1'
+	for expression in src 'src,ipmask(24)' 'req.hdr_ip(x-forwarded-for,-1)' 'urlp_val(id)' \
+		src_port 'path,crc32(1)'; do
+		printf 'backend b\nmode http\nbalance hash %s\nserver a a:1\n' "$expression" >conf
+		run -65 hashring import --from haproxy conf
+		assert_output_has 'in binary form'
+		run -64 hashring export --hash-key "hash $expression" ring
+		assert_output_has 'in binary form'
+	done
+	for method in 'hash src,concat()' 'hash req.hdr(client_ip)' 'hash path,regsub(x,src)' \
+		'url_param src'; do
+		hashring export --hash-key "$method" ring | hashring import --from haproxy
+	done
+}
+
 @test "hashring import: haproxy lines that change the key or override the hash are reported" {
 	# import FRONTEND_LINE BALANCE [BACKEND_LINE]
 	import() {

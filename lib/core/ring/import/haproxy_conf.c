@@ -26,6 +26,11 @@
 	"backend balance default-server defaults frontend hash-balance-factor hash-type listen " \
 	"mode server server-template use-server"
 #define HASHING_METHODS "hash hdr rdp-cookie source uri url_param"
+/* Common sample fetches and converters whose result is an address or an integer. */
+#define BINARY_SAMPLES \
+	"add base32 base32+src cook_val crc32 crc32c div djb2 dst dst_port fc_dst fc_src hdr_ip " \
+	"hdr_val ipmask mod req.cook_val req.hdr_ip req.hdr_val sdbm src src_port url32 " \
+	"url32+src url_ip url_port urlp_val wt6 xxh3 xxh32 xxh64"
 
 enum {
 	LIMIT_TRACK_DEPTH = 16
@@ -312,6 +317,32 @@ bool haproxy_is_hashing(struct span balance)
 	return cut_word(&balance, &word) && keywords_have(HASHING_METHODS, method_name(word));
 }
 
+/* Return the last term of a sample expression, FETCH[,CONVERTER...], which determines its type. */
+static struct span last_term(struct span expression)
+{
+	size_t start = 0;
+	int depth = 0;
+
+	for (size_t i = 0; i < expression.len; i++) {
+		if (expression.data[i] == '(')
+			depth++;
+		else if (expression.data[i] == ')')
+			depth--;
+		else if (expression.data[i] == ',' && depth == 0)
+			start = i + 1;
+	}
+	return span_from(expression, start);
+}
+
+bool haproxy_hashes_binary(struct span balance)
+{
+	struct span method, expression;
+
+	return cut_word(&balance, &method) && keywords_have("hash", method) &&
+	       cut_word(&balance, &expression) &&
+	       keywords_have(BINARY_SAMPLES, method_name(last_term(expression)));
+}
+
 /* Parse "hash-type METHOD [FUNCTION [avalanche]]", which overrides all three settings. */
 static void read_hash_type(struct haproxy_parser *p, struct span keyword, struct span rest)
 {
@@ -369,10 +400,10 @@ static void set_key(struct sections *sections, struct span balance)
 	while (cut_word(&rest, &word))
 		if (keywords_have("use_domain_only", word))
 			sections_refuse(sections, balance, "use_domain_only is not supported");
-		else if (keywords_have("hash", method) && keywords_have("src dst", word))
-			sections_refuse(sections, balance,
-					"hashing a binary address is supported only for "
-					"balance source");
+	if (haproxy_hashes_binary(balance))
+		sections_refuse(sections, balance,
+				"haproxy hashes this value in binary form, which is supported only "
+				"for balance source");
 }
 
 /* Return true if rest starts with a word in the list. */
