@@ -408,11 +408,11 @@ static void check_node(struct lint *l, uint32_t node, double load)
 static void check_zones(struct lint *l)
 {
 	const struct ring_spec *s = &l->loaded->spec;
-	uint32_t with = 0;
+	uint32_t zoned_count = 0;
 
 	for (uint32_t i = 0; i < s->node_count; i++)
-		with += s->nodes[i].zone != NULL;
-	for (uint32_t i = 0; with > 0 && i < s->node_count; i++)
+		zoned_count += s->nodes[i].zone != NULL;
+	for (uint32_t i = 0; zoned_count > 0 && i < s->node_count; i++)
 		if (s->nodes[i].zone == NULL)
 			warn(l, "zone", s->nodes[i].address, "it has no zone, but other nodes do");
 }

@@ -24,7 +24,7 @@ struct bounded;
  * one that yields more nodes per key, so use only bounded_map for lookups afterwards. loaded must
  * outlive *out.
  *
- * For layout redis, log an error, set *out to NULL and return EXIT_USAGE.
+ * For layout redis and the Kafka layouts, log an error, set *out to NULL and return EXIT_USAGE.
  */
 enum exit_code bounded_new(struct bounded **out, struct loaded_ring *loaded, uint32_t replicas,
 			   uint64_t cap);

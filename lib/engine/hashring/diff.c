@@ -165,9 +165,9 @@ static void pair_by_zone(const struct ring_diff *d, const uint32_t *added, uint3
 /* Return true if a node of the old ring is down in the new ring. */
 static bool has_failed(const struct ring_diff *d, uint32_t old)
 {
-	uint32_t new = d->old.index_in_other[old];
+	uint32_t new_index = d->old.index_in_other[old];
 
-	return new != PAIRS_NONE &&node_of(&d->new, new)->state == RING_STATE_DOWN;
+	return new_index != PAIRS_NONE && node_of(&d->new, new_index)->state == RING_STATE_DOWN;
 }
 
 /* Return the first of a key's old nodes that has not failed, or PAIRS_NONE. */

@@ -304,8 +304,8 @@ static void write_server(struct sections *sections, const struct haproxy_server 
 	buf_add_char(&sections->nodes, '\n');
 }
 
-/* Return a balance method without its argument, such as hdr for hdr(host). */
-static struct span method_name(struct span word)
+/* Return the name of a balance method or sample term, such as hdr for hdr(host). */
+static struct span without_arguments(struct span word)
 {
 	return span_of(word.data, span_find(word, '('));
 }
@@ -314,7 +314,7 @@ bool haproxy_is_hashing(struct span balance)
 {
 	struct span word;
 
-	return cut_word(&balance, &word) && keywords_have(HASHING_METHODS, method_name(word));
+	return cut_word(&balance, &word) && keywords_have(HASHING_METHODS, without_arguments(word));
 }
 
 /* Return the last term of a sample expression, FETCH[,CONVERTER...], which determines its type. */
@@ -340,7 +340,7 @@ bool haproxy_hashes_binary(struct span balance)
 
 	return cut_word(&balance, &method) && keywords_have("hash", method) &&
 	       cut_word(&balance, &expression) &&
-	       keywords_have(BINARY_SAMPLES, method_name(last_term(expression)));
+	       keywords_have(BINARY_SAMPLES, without_arguments(last_term(expression)));
 }
 
 /* Parse "hash-type METHOD [FUNCTION [avalanche]]", which overrides all three settings. */
@@ -369,7 +369,8 @@ static void read_balance(struct haproxy_parser *p, struct span rest)
 	s->is_hashing = haproxy_is_hashing(rest);
 	s->balance = span_trim(span_of(rest.data, span_find(rest, '#')));
 	if (!s->is_hashing && cut_word(&rest, &word))
-		(void)sections_reject_misspelling(p->sections, method_name(word), HASHING_METHODS);
+		(void)sections_reject_misspelling(p->sections, without_arguments(word),
+						  HASHING_METHODS);
 }
 
 /* Return true if the arguments of "balance" select a method that reads an HTTP request. */
@@ -377,7 +378,8 @@ static bool needs_http(struct span balance)
 {
 	struct span word;
 
-	return cut_word(&balance, &word) && keywords_have("hdr uri url_param", method_name(word));
+	return cut_word(&balance, &word) &&
+	       keywords_have("hdr uri url_param", without_arguments(word));
 }
 
 /*

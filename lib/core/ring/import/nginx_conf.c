@@ -36,8 +36,14 @@ static struct span cut_word(struct span *rest)
 	/* The number of quote characters on each side of the word, 0 or 1. */
 	size_t quotes = text.data[0] == '"' || text.data[0] == '\'', i = quotes;
 
-	while (i < text.len && (quotes > 0 ? text.data[i] != text.data[0] : !ends_word(text, i)))
+	while (i < text.len) {
+		if (quotes > 0 && text.data[i] == text.data[0])
+			break; /* the closing quote */
+		if (quotes == 0 && ends_word(text, i))
+			break;
+		/* A backslash protects the next character. */
 		i += text.data[i] == '\\' && i + 1 < text.len ? 2 : 1;
+	}
 	*rest = span_from(text, i + quotes);
 	return span_of(text.data + quotes, i - quotes);
 }
