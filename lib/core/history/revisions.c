@@ -197,8 +197,8 @@ static bool check_key(struct revision_check *c)
 	for (size_t i = 0; i < c->count; i++) {
 		const struct mark *m = &c->marks[i];
 
-		if (m->op->returned == HISTORY_NEVER)
-			continue; /* its outcome is unknown, so there is no response to check */
+		if (m->revision == 0)
+			continue; /* its outcome is unknown, and no read observed it */
 		if (!m->is_change && !check_read(c, m))
 			return false;
 		if (m->op->verb->kind == HISTORY_SWAP && !check_swap(c, m))

@@ -135,3 +135,32 @@ static void test_history_revisions__each_kind_of_violation_is_detected(void **st
 			assert_string_equal(what, cases[i].what);
 	}
 }
+
+static void test_history_revisions__an_observed_swap_of_unknown_outcome_is_checked(void **state)
+{
+	/* The value is b when the swap takes effect, so only a swap that expects b is valid. */
+	static const struct {
+		const char *expected;
+		enum history_revisions_result result;
+	} cases[] = { { "b", HISTORY_HOLDS }, { "a", HISTORY_FAILS }, { NULL, HISTORY_FAILS } };
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+		struct short_event events[] = {
+			{ "0", "invoke", "put", "a", NULL, 0, 0 },
+			{ "0", "ok", "put", NULL, NULL, 2, 2 },
+			{ "0", "invoke", "put", "b", NULL, 0, 0 },
+			{ "0", "ok", "put", NULL, NULL, 3, 3 },
+			{ "1", "invoke", "cas", cases[i].expected, "c", 0, 0 },
+			{ "1", "info", "cas", NULL, NULL, 0, 0 },
+			{ "2", "invoke", "cas", "a", "never read", 0, 0 },
+			{ "0", "invoke", "get", NULL, NULL, 0, 0 },
+			{ "0", "ok", "get", "c", NULL, 4, 4 },
+		};
+		const char *what;
+
+		assert_int_equal(JUDGE(events, &what), cases[i].result);
+		if (cases[i].result == HISTORY_FAILS)
+			assert_string_equal(what, "swaps a value other than the current one");
+	}
+}
