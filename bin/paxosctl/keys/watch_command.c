@@ -7,10 +7,9 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "base/buf.h"
 #include "base/err.h"
+#include "base/mem.h"
 #include "base/num.h"
-#include "core/kv/limit.h"
 #include "os/log.h"
 #include "process/child_run.h"
 
@@ -20,24 +19,22 @@
 static int run(const char *command, const struct kv_event *event, int input,
 	       struct child_result *result)
 {
-	struct buf key = BUF_INIT(LIMIT_KV_KEY_BYTES + 1);
+	/* A key that contains a NUL is truncated there. */
+	char *key = mem_copy(event->item.key.data, event->item.key.len);
 	char revision[NUM_TEXT_BYTES + 1];
-	struct child_variable variables[] = { { "PAXOSCTL_KEY", "" },
+	struct child_variable variables[] = { { "PAXOSCTL_KEY", key },
 					      { "PAXOSCTL_TYPE",
 						event->is_deletion ? "del" : "put" },
 					      { "PAXOSCTL_REVISION", revision },
 					      { .name = NULL } };
 	int r;
 
-	buf_add(&key, event->item.key);
-	buf_add_char(&key, '\0'); /* a key that contains a NUL is truncated there */
-	variables[0].value = key.data;
 	revision[num_put(event->item.mod_revision, revision)] = '\0';
 	r = child_run(&(struct child_run){ .command = { .shell = command,
 							.variables = variables,
 							.streams = { input } } },
 		      result);
-	buf_release(&key);
+	mem_free(key);
 	return r;
 }
 
