@@ -247,10 +247,12 @@ static void mark_useful(struct check *c, uint32_t first_return)
 	c->generation++; /* this clears all earlier marks */
 	c->is_marked = true;
 	for (uint32_t at = s->entries[SEARCH_HEAD].next; at != first_return;
-	     at = s->entries[at].next)
-		if (s->completed[s->entries[at].completed].required_value != SEARCH_NO_VALUE)
-			c->useful_in[s->completed[s->entries[at].completed].required_value] =
-				c->generation;
+	     at = s->entries[at].next) {
+		const struct search_op *eligible = &s->completed[s->entries[at].completed];
+
+		if (eligible->required_value != SEARCH_NO_VALUE)
+			c->useful_in[eligible->required_value] = c->generation;
+	}
 	/*
 	 * If an unused pending swap writes a useful value, the value that it expects is useful too.
 	 */

@@ -150,19 +150,25 @@ static bool place_observed_changes(struct revision_check *c)
 	return true;
 }
 
+/*
+ * Check that a read agrees with the last change at or before its revision. The deletion of an
+ * absent key counts as a read of nil.
+ */
 static bool check_read(const struct revision_check *c, const struct mark *m)
 {
 	size_t until = changes_until(c, m->revision);
 	const struct mark *last = until == 0 ? NULL : c->changes[until - 1];
 	uint64_t out = m->op->verb->kind == HISTORY_READ ? m->op->out : NIL;
 
+	if (last == NULL && out == NIL)
+		return true; /* the key is initially absent */
 	if (last == NULL)
-		return out == NIL ||
-		       fail(c->fault, "reads a value before the first write", m->op, NULL);
+		return fail(c->fault, "reads a value before the first write", m->op, NULL);
 	if (out != NIL && last->revision != m->op->changed)
 		return fail(c->fault, "misses a change", m->op, last->op);
-	return out == last->value ||
-	       fail(c->fault, "reads a value other than the latest", m->op, last->op);
+	if (out != last->value)
+		return fail(c->fault, "reads a value other than the latest", m->op, last->op);
+	return true;
 }
 
 /*
@@ -176,8 +182,9 @@ static bool check_swap(const struct revision_check *c, const struct mark *m)
 
 	if ((last == NULL ? NIL : last->value) == m->op->in)
 		return true;
-	return find_unknown_change(c, m->op->in, 0, m->op) != NULL ||
-	       fail(c->fault, "swaps a value other than the current one", m->op,
+	if (find_unknown_change(c, m->op->in, /* revision */ 0, m->op) != NULL)
+		return true;
+	return fail(c->fault, "swaps a value other than the current one", m->op,
 		    last == NULL ? NULL : last->op);
 }
 
