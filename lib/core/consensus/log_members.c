@@ -51,11 +51,15 @@ void log_members_truncate(struct log_members *m, uint64_t index)
 void log_members_restore(struct log_members *m, uint64_t index, const struct core_members *members,
 			 uint64_t last)
 {
+	bool is_latest_kept = m->index > index && last >= m->index;
+
 	assert(members->count > 0);
 	assert(members->count <= CORE_MEMBERS_MAX);
+	if (is_latest_kept && m->before_index > index)
+		return; /* the snapshot is older than both configurations */
 	m->before = *members;
 	m->before_index = index;
-	if (m->index > index && last >= m->index)
+	if (is_latest_kept)
 		return; /* a later configuration is still in the log and stays in effect */
 	m->now = *members;
 	m->index = index;
