@@ -89,8 +89,11 @@ void raft_tick_leader(struct raft *r)
 	}
 	if (r->transfer_to != 0 && r->now_ms >= r->transfer_deadline_ms)
 		r->transfer_to = 0; /* the transfer timed out; accept proposals again */
-	if (r->now_ms >= r->heartbeat_deadline_ms)
+	if (r->now_ms >= r->heartbeat_deadline_ms) {
+		/* A change of the voters can confirm a round of reads without any response. */
+		(void)reads_next_round(&r->reads, raft_has_confirmed(r, r->reads.sent));
 		schedule_heartbeats(r);
+	}
 }
 
 static void emit_outcome(const struct raft *r, const struct core_event *event, struct core_out *out,

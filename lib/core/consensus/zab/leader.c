@@ -389,6 +389,8 @@ void zab_tick_leader(struct zab *z)
 	if (z->transfer_to != 0 && z->now_ms >= z->transfer_deadline_ms)
 		z->transfer_to = 0; /* the transfer timed out; accept proposals again */
 	if (z->now_ms >= z->heartbeat_deadline_ms) {
+		/* A follower that rejoins, or a change of the voters, can confirm a read round. */
+		zab_confirm_reads(z);
 		/*
 		 * During discovery, ping the followers from phase ZAB_JOINED on. Later, ping only
 		 * those that have been sent the epoch, from ZAB_ASKED on.
