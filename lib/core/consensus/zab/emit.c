@@ -177,7 +177,7 @@ static void emit_load(struct core_out *out, struct zab_peer *p, uint64_t first)
 	if (p->progress.is_load_out || !effects_load(out, p->id, first))
 		return;
 	p->progress.is_load_out = true;
-	/* Matching moves backward, and the host may end a load after its first entry. */
+	/* Matching moves backward, so the entries after the first would be of no use. */
 	if (p->phase == ZAB_MATCHING)
 		out->effects[out->count - 1].count = 1;
 }

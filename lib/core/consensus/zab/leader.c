@@ -108,7 +108,6 @@ void zab_lead(struct zab *z)
 	/* Vote for this member. The vote is sent below, and announces that it leads. */
 	z->vote = zab_end(z);
 	z->vote.id = z->leader;
-	z->is_uptodate = false;
 	z->transfer_to = 0;
 	reads_lead(&z->reads);
 	for (uint32_t i = 0; i < ZAB_PEERS_MAX; i++) {
