@@ -206,8 +206,8 @@ uint64_t raft_find_epoch(const struct log *log, uint64_t index, uint64_t epoch)
  */
 static uint64_t next_after_refusal(const struct log *log, const struct raft_message *m)
 {
-	uint64_t next = raft_find_epoch(log, m->index, m->epoch) + 1, refused = m->commit + 1,
-		 epoch;
+	uint64_t next = raft_find_epoch(log, m->index, m->epoch) + 1, epoch;
+	uint64_t refused = m->commit + 1; /* the first index of the rejected append */
 
 	assert(!m->is_ok);
 	/* Follow the hint if it makes progress, or if the rejected position has the hinted term. */
