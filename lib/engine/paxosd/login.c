@@ -32,6 +32,7 @@
 #include "base/mem.h"
 #include "codec/digest/bcrypt.h"
 #include "codec/digest/hmac.h"
+#include "daemon/audit.h"
 #include "engine/paxosd/auth.h"
 #include "engine/paxosd/password.h"
 #include "engine/paxosd/slots.h"
@@ -66,6 +67,7 @@ struct api_attempt {
 	struct account *account;
 	struct api_attempt *next;
 	struct api_call *calls; /* waiting for the outcome, linked by api_call.next */
+	struct address address; /* of the latest client; its size is 0 if it is unknown */
 	uint8_t digest[HMAC_BYTES];
 	char *password; /* NULL if the user did not exist */
 	uint64_t since; /* kv_user.since of the password that is being checked */
@@ -221,6 +223,20 @@ static void finish_attempt(struct account *account, enum outcome outcome)
 
 static void evaluate_next(struct account *account);
 
+/* Log a wrong password whose clients have all left, as a guesser would once no token has come. */
+static void log_abandoned_failure(const struct api_attempt *attempt)
+{
+	const struct audit_event event = { .what = "login failed",
+					   .address = attempt->address.size == 0
+							      ? NULL
+							      : &attempt->address,
+					   .identity = logged_name(attempt->account) };
+	struct audit *audit = attempt->account->api->config.audit;
+
+	if (audit != NULL)
+		audit_auth_failure(audit, &event);
+}
+
 /* Finish an attempt that has succeeded, or that has failed and served its delay. */
 static void finish_if_due(struct api_attempt *attempt)
 {
@@ -230,6 +246,8 @@ static void finish_if_due(struct api_attempt *attempt)
 		return;
 	if (attempt->outcome != OUTCOME_CORRECT && attempt->delay != NULL)
 		return; /* a failure is reported only after the delay */
+	if (attempt->outcome == OUTCOME_WRONG && attempt->calls == NULL)
+		log_abandoned_failure(attempt);
 	finish_attempt(account, attempt->outcome);
 	evaluate_next(account);
 }
@@ -335,6 +353,8 @@ static void log_in(struct api_call *call, struct span name, const char *password
 		answer(call, account, OUTCOME_OVERLOADED);
 		return;
 	}
+	if (api_peer_address(call) != NULL)
+		attempt->address = *api_peer_address(call);
 	/*
 	 * If too many logins are waiting, this fails the call. The attempt still runs, so the
 	 * client's retry finds its result cached.

@@ -190,3 +190,16 @@ static void test_api_login__pending_logins_hold_a_limited_share_of_connections(v
 	requests[1].on_gone(&requests[1]);
 	close_api();
 }
+
+static void test_api_login__a_failure_is_logged_even_if_its_client_disconnects(void **state)
+{
+	struct http_request request;
+
+	(void)state;
+	open_for_logins(0);
+	start_login(&request, "192.0.2.1:1", "u", "x");
+	request.on_gone(&request);
+	host_pass(DELAY_MS);
+	assert_string_equal(host.audited, "failure|login failed|u|");
+	close_api();
+}
