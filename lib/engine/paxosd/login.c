@@ -22,6 +22,9 @@
  *
  * An unknown user name is handled in the same way, but without the hash. It thus costs no CPU time,
  * and looks exactly like a wrong password as long as a hash takes less time than the delay.
+ *
+ * A login succeeds on the basis of local state, and so needs no quorum. Before a login is refused,
+ * the member catches up, because it may not have applied a new user or password yet.
  */
 #include "engine/paxosd/login.h"
 
@@ -80,13 +83,17 @@ static struct span name_of(const struct account *account)
 	return span_from(tree_key(account->node), sizeof(uint64_t));
 }
 
-/* Return the user of an account, or NULL if there is none or it has no password. */
-static const struct kv_user *user_of(const struct account *account)
+/* Return the user with this name, or NULL if there is none or it has no password. */
+static const struct kv_user *find_user(const struct api *api, struct span name)
 {
-	const struct kv_user *user =
-		kv_auth_user(replica_kv(account->api->replica), name_of(account));
+	const struct kv_user *user = kv_auth_user(replica_kv(api->replica), name);
 
 	return user != NULL && bcrypt_is_supported(user->password) ? user : NULL;
+}
+
+static const struct kv_user *user_of(const struct account *account)
+{
+	return find_user(account->api, name_of(account));
 }
 
 /* Return the account of a call, creating it if needed. name has at most LIMIT_NAME_BYTES. */
@@ -166,15 +173,38 @@ static void add_to_cache(const struct api_attempt *attempt)
 /* --- Attempts. */
 
 /* Return the name to log. An unknown name is left out, because it may be a mistyped password. */
-static struct span logged_name(const struct account *account)
+static struct span logged_name(const struct api *api, struct span name)
 {
-	return user_of(account) == NULL ? SPAN_LITERAL("") : name_of(account);
+	return find_user(api, name) == NULL ? SPAN_LITERAL("") : name;
+}
+
+static void start_login(struct api_call *call);
+
+/* Refuse a login, unless the users have changed since it started. In that case, repeat it. */
+static void on_caught_up(struct api_call *call)
+{
+	const struct kv_auth *auth = kv_auth(replica_kv(call->api->replica));
+
+	if (auth->revision != call->id)
+		start_login(call);
+	else
+		api_fail_kv(call, auth->is_enabled ? KV_ERR_AUTH_FAILED : KV_ERR_AUTH_DISABLED);
+}
+
+/* Fail a login with error if this member has caught up for it, and otherwise catch up first. */
+static void refuse(struct api_call *call, enum kv_error error)
+{
+	if (call->is_provisional)
+		api_read_then(call, on_caught_up);
+	else
+		api_fail_kv(call, error);
 }
 
 /* Respond to a login with a token, or log and report why it has failed. */
-static void answer(struct api_call *call, const struct account *account, enum outcome outcome)
+static void answer(struct api_call *call, enum outcome outcome)
 {
 	struct api *api = call->api;
+	struct span name = span_str(call->kept);
 	Api__AuthenticateResponse *response;
 
 	switch (outcome) {
@@ -185,15 +215,15 @@ static void answer(struct api_call *call, const struct account *account, enum ou
 		response = api_response(api, &api__authenticate_response__descriptor,
 					api_revision(api));
 		api_set_anonymous(call, false);
-		response->token = api_token(api, name_of(account));
+		response->token = api_token(api, name);
 		api_answer(call, &response->base);
 		break;
 	case OUTCOME_WRONG:
-		api_log_auth_failure(call, "login failed", logged_name(account));
-		api_fail_kv(call, KV_ERR_AUTH_FAILED);
+		api_log_auth_failure(call, "login failed", logged_name(api, name));
+		refuse(call, KV_ERR_AUTH_FAILED);
 		break;
 	case OUTCOME_OVERLOADED:
-		api_log_refusal(call, "too many login attempts", logged_name(account));
+		api_log_refusal(call, "too many login attempts", logged_name(api, name));
 		api_fail_kv(call, KV_ERR_TOO_MANY_REQUESTS);
 		break;
 	case OUTCOME_NO_LIBRARY:
@@ -202,23 +232,30 @@ static void answer(struct api_call *call, const struct account *account, enum ou
 	}
 }
 
-/* Remove the first attempt of an account and answer its calls. */
-static void finish_attempt(struct account *account, enum outcome outcome)
+/* Answer a list of calls. A refused call may start a new attempt before this returns. */
+static void answer_all(struct api_call *calls, enum outcome outcome)
+{
+	while (calls != NULL) {
+		struct api_call *call = calls;
+
+		calls = call->next;
+		call->on_end = NULL;
+		answer(call, outcome);
+	}
+}
+
+/* Free the first attempt of an account, and return its calls for answer_all. */
+static struct api_call *remove_attempt(struct account *account)
 {
 	struct api_attempt *attempt = account->attempts;
+	struct api_call *calls = attempt->calls;
 
 	account->attempts = attempt->next;
-	while (attempt->calls != NULL) {
-		struct api_call *call = attempt->calls;
-
-		attempt->calls = call->next;
-		call->on_end = NULL;
-		answer(call, account, outcome);
-	}
 	if (attempt->delay != NULL)
 		loop_timer_free(attempt->delay);
 	mem_free(attempt->password);
 	mem_free(attempt);
+	return calls;
 }
 
 static void evaluate_next(struct account *account);
@@ -226,11 +263,11 @@ static void evaluate_next(struct account *account);
 /* Log a wrong password whose clients have all left, as a guesser would once no token has come. */
 static void log_abandoned_failure(const struct api_attempt *attempt)
 {
-	const struct audit_event event = { .what = "login failed",
-					   .address = attempt->address.size == 0
-							      ? NULL
-							      : &attempt->address,
-					   .identity = logged_name(attempt->account) };
+	const struct audit_event event = {
+		.what = "login failed",
+		.address = attempt->address.size == 0 ? NULL : &attempt->address,
+		.identity = logged_name(attempt->account->api, name_of(attempt->account))
+	};
 	struct audit *audit = attempt->account->api->config.audit;
 
 	if (audit != NULL)
@@ -241,15 +278,18 @@ static void log_abandoned_failure(const struct api_attempt *attempt)
 static void finish_if_due(struct api_attempt *attempt)
 {
 	struct account *account = attempt->account;
+	enum outcome outcome = attempt->outcome;
+	struct api_call *calls;
 
-	if (attempt->outcome == OUTCOME_CHECKING)
+	if (outcome == OUTCOME_CHECKING)
 		return;
-	if (attempt->outcome != OUTCOME_CORRECT && attempt->delay != NULL)
+	if (outcome != OUTCOME_CORRECT && attempt->delay != NULL)
 		return; /* a failure is reported only after the delay */
-	if (attempt->outcome == OUTCOME_WRONG && attempt->calls == NULL)
+	if (outcome == OUTCOME_WRONG && attempt->calls == NULL)
 		log_abandoned_failure(attempt);
-	finish_attempt(account, attempt->outcome);
+	calls = remove_attempt(account);
 	evaluate_next(account);
+	answer_all(calls, outcome);
 }
 
 static void on_delay_over(void *arg)
@@ -284,7 +324,7 @@ static void evaluate_next(struct account *account)
 
 	/* Accept the leading attempts whose password is cached, without a hash. */
 	while (account->attempts != NULL && is_cached(account, account->attempts->digest))
-		finish_attempt(account, OUTCOME_CORRECT);
+		answer_all(remove_attempt(account), OUTCOME_CORRECT);
 	attempt = account->attempts;
 	if (attempt == NULL) {
 		free_account_if_unused(account);
@@ -345,12 +385,12 @@ static void log_in(struct api_call *call, struct span name, const char *password
 	digest_of(call->api, name, password, digest);
 	/* While attempts are pending, even a cached password waits, so that guessing stays slow. */
 	if (is_idle && is_cached(account, digest)) {
-		answer(call, account, OUTCOME_CORRECT);
+		answer(call, OUTCOME_CORRECT);
 		return;
 	}
 	attempt = attempt_of(account, password, digest);
 	if (attempt == NULL) {
-		answer(call, account, OUTCOME_OVERLOADED);
+		answer(call, OUTCOME_OVERLOADED);
 		return;
 	}
 	if (api_peer_address(call) != NULL)
@@ -369,22 +409,40 @@ static void log_in(struct api_call *call, struct span name, const char *password
 		evaluate_next(account);
 }
 
+/*
+ * Evaluate a login against this member's current state, whose auth revision is noted in call->id.
+ * call->kept holds two strings: the name, and then the password.
+ */
+static void start_login(struct api_call *call)
+{
+	const struct kv_auth *auth = kv_auth(replica_kv(call->api->replica));
+	struct span name = span_str(call->kept);
+
+	call->id = auth->revision;
+	if (auth->is_enabled)
+		log_in(call, name, call->kept + name.len + 1);
+	else if (replica_is_cut_off(call->api->replica))
+		api_fail_kv(call, KV_ERR_AUTH_DISABLED); /* the client can still query the status */
+	else
+		refuse(call, KV_ERR_AUTH_DISABLED);
+}
+
 /* Serve a login. An oversized name or password fails like a wrong one, but without a check. */
 void api_authenticate(struct api_call *call, const ProtobufCMessage *message)
 {
 	const Api__AuthenticateRequest *request = (const Api__AuthenticateRequest *)message;
-	struct span name = span_str(request->name);
+	size_t name_size = strlen(request->name), password_size = strlen(request->password);
 
 	api_denial_on_login(call); /* an earlier request without credentials needs no log line */
-	if (!kv_auth(replica_kv(call->api->replica))->is_enabled) {
-		api_fail_kv(call, KV_ERR_AUTH_DISABLED);
-	} else if (name.len > LIMIT_NAME_BYTES ||
-		   strlen(request->password) > LIMIT_PASSWORD_BYTES) {
+	if (name_size > LIMIT_NAME_BYTES || password_size > LIMIT_PASSWORD_BYTES) {
 		api_log_auth_failure(call, "login failed", SPAN_LITERAL(""));
 		api_fail_kv(call, KV_ERR_AUTH_FAILED);
-	} else {
-		log_in(call, name, request->password);
+		return;
 	}
+	call->kept = mem_alloc(name_size + 1 + password_size + 1);
+	memcpy(call->kept, request->name, name_size + 1);
+	memcpy(call->kept + name_size + 1, request->password, password_size + 1);
+	start_login(call);
 }
 
 void api_login_open(struct api *api)
@@ -405,7 +463,7 @@ void api_login_close(struct api *api)
 
 		while (account->attempts != NULL) {
 			assert(account->attempts->calls == NULL);
-			finish_attempt(account, OUTCOME_WRONG);
+			(void)remove_attempt(account); /* it has no calls */
 		}
 	}
 	empty_cache(api);

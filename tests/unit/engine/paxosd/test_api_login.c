@@ -119,6 +119,7 @@ static void test_api_login__a_user_deleted_during_the_check_gets_no_token(void *
 	ask_as(root_token, "/v3/auth/user/delete", "{\"name\":\"u\"}", 200, "{" HEADER("1") "}");
 	host_pass(DELAY_MS);
 	host_finish_work();
+	host_pass(DELAY_MS); /* the users have changed, so the login is evaluated again */
 	assert_ptr_equal(host.answered, &request);
 	assert_int_equal(host.status, 400);
 	close_api();
@@ -200,6 +201,46 @@ static void test_api_login__a_failure_is_logged_even_if_its_client_disconnects(v
 	start_login(&request, "192.0.2.1:1", "u", "x");
 	request.on_gone(&request);
 	host_pass(DELAY_MS);
+	assert_string_equal(host.audited, "failure|login failed|u|");
+	close_api();
+}
+
+static void test_api_login__a_member_catches_up_before_it_refuses_a_login(void **state)
+{
+	struct http_request request;
+	char hash[100];
+	struct span stored;
+
+	(void)state;
+	open_for_logins(0);
+	stored = kv_auth_user(host.kv, SPAN_LITERAL("u"))->password;
+	memcpy(hash, stored.data, stored.len);
+	host.overtaking[0] = (struct kv_auth_change){ .op = KV_AUTH_USER_ADD,
+						      .user = SPAN_LITERAL("new"),
+						      .secret = span_of(hash, stored.len) };
+	start_login(&request, "192.0.2.1:1", "new", "pw");
+	host_pass(DELAY_MS);
+	assert_true(host.is_ended);
+	assert_int_equal(host.status, 200);
+
+	ask_as(root_token, "/v3/auth/disable", "", 200, "{" HEADER("1") "}");
+	host.overtaking[0] =
+		(struct kv_auth_change){ .op = KV_AUTH_ENABLE, .secret = span_of(hash, 32) };
+	expect_login("192.0.2.1:1", "u", "pw");
+	close_api();
+}
+
+static void test_api_login__only_a_refusal_needs_a_quorum(void **state)
+{
+	struct http_request request;
+
+	(void)state;
+	open_for_logins(0);
+	host.result = REPLICA_NO_LEADER;
+	expect_login("192.0.2.1:1", "u", "pw");
+	start_login(&request, "192.0.2.1:1", "u", "x");
+	host_pass(DELAY_MS);
+	expect_said(ERROR("etcdserver: no leader", "14"));
 	assert_string_equal(host.audited, "failure|login failed|u|");
 	close_api();
 }
