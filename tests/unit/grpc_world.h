@@ -252,7 +252,12 @@ static inline uint32_t put_headers(struct client *c, const char *lines)
 
 	while (span_cut(&rest, '\n', &line) && span_cut(&line, '=', &name) && line.len > 0) {
 		buf_addf(&block, "%c%c%.*s", 0, (int)name.len, (int)name.len, name.data);
-		buf_addf(&block, "%c%.*s", (int)line.len, (int)line.len, line.data);
+		if (line.len < 127) /* a longer length takes further bytes (RFC 7541, 5.1) */
+			buf_add_char(&block, (char)line.len);
+		else
+			buf_addf(&block, "%c%c%c", 127, (int)((line.len - 127) % 128 + 128),
+				 (int)((line.len - 127) / 128));
+		buf_add(&block, line);
 	}
 	put_frame(c, NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, c->next_id, buf_span(&block));
 	buf_release(&block);

@@ -2,6 +2,7 @@
  * Tests of gRPC calls over HTTP/2: framing, statuses, flow control, and the handover of a
  * connection from the HTTP server.
  */
+#include <stdio.h>
 #include <zlib.h>
 
 #include "net/grpc/grpc_wire.h"
@@ -405,5 +406,19 @@ static void test_grpc_server__draining_lets_open_calls_finish(void **state)
 	expect_end(&c, 3, "grpc-status: 0\n");
 	UNTIL(&c, c.is_closed);
 	assert_int_equal(w.calls, 2);
+	end();
+}
+
+/* That is the size of paxosd's longest login token. */
+static void test_grpc_server__a_token_of_617_bytes_arrives_whole(void **state)
+{
+	char headers[1024];
+
+	(void)state;
+	begin(65535);
+	(void)snprintf(headers, sizeof(headers), CALL("/a.B/C") "token=%0617d", 0);
+	put_headers(&c, headers);
+	UNTIL(&c, w.calls == 1);
+	assert_int_equal(w.call->token.len, 617);
 	end();
 }
