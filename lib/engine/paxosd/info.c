@@ -404,21 +404,24 @@ static bool serve_route(const struct api *api, struct http_request *request, str
 
 bool api_serve_checks(struct api *api, struct http_request *request)
 {
-	if (!span_equal(request->path, SPAN_LITERAL("/health")))
-		return serve_route(api, request, SPAN_LITERAL("/livez"), IN_LIVEZ) ||
-		       serve_route(api, request, SPAN_LITERAL("/readyz"), IN_READYZ);
-	if (accept_method(request))
-		check_health(api, request);
-	return true;
+	if (span_equal(request->path, SPAN_LITERAL("/health"))) {
+		if (accept_method(request))
+			check_health(api, request);
+		return true;
+	}
+	return serve_route(api, request, SPAN_LITERAL("/livez"), IN_LIVEZ) ||
+	       serve_route(api, request, SPAN_LITERAL("/readyz"), IN_READYZ);
 }
 
 bool api_info(struct api *api, struct http_request *request)
 {
-	if (!span_equal(request->path, SPAN_LITERAL("/version")))
-		return api_serve_checks(api, request) ||
-		       (api->config.metrics != NULL &&
-			metrics_respond(api->config.metrics, request));
-	if (accept_method(request))
-		http_reply(request, 200, "application/json", span_of(version, sizeof(version) - 1));
-	return true;
+	if (span_equal(request->path, SPAN_LITERAL("/version"))) {
+		if (accept_method(request))
+			http_reply(request, 200, "application/json",
+				   span_of(version, sizeof(version) - 1));
+		return true;
+	}
+	if (api_serve_checks(api, request))
+		return true;
+	return api->config.metrics != NULL && metrics_respond(api->config.metrics, request);
 }
