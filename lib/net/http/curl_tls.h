@@ -52,7 +52,7 @@ uint64_t curl_tls_overdue_expiry_s(const struct curl_tls *t, const struct curl_t
 /* Return when the server's own certificate becomes valid, or 0 if libcurl has not reported it. */
 uint64_t curl_tls_start_s(const struct curl_transfer *transfer);
 
-/* Release the state. The connection may outlive it. */
+/* Forget the latest connection, which may stay open, and its failure. t can be used again. */
 void curl_tls_release(struct curl_tls *t);
 
 #endif

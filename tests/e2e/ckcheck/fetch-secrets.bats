@@ -199,3 +199,22 @@ assert_confined()
 	stop_nginx
 	[ "$(grep -cx '/a 200 - -' requests)" = 2 ] || fail "$(cat requests)"
 }
+
+@test "ckcheck fetch: a TLS failure after one file's redirect does not count for later files" {
+	touch src/{b,c,d}
+	publish a b c d
+	rm src/{b,c}
+	make_ca stranger
+	make_certificate stranger untrusted server
+	third=127.0.0.1:$(free_port)
+	start_nginx <<-END
+			location = /a { return 302 https://$third/a; }
+		}
+		server {
+			listen $third ssl;
+			ssl_certificate untrusted.pem; ssl_certificate_key untrusted.key;
+	END
+	fetch 1 -j 1 S "$origin/"
+	assert_stderr_has 'untrusted CA'
+	assert_files d
+}
