@@ -86,7 +86,7 @@ static bool is_stale_socket(const char *path)
 
 	if (lstat(path, &file) < 0 || !S_ISSOCK(file.st_mode))
 		return false;
-	other = unix_socket_connect(path, NULL);
+	other = unix_socket_try_connect(path, NULL);
 	fd_release(other);
 	return other == -ECONNREFUSED;
 }

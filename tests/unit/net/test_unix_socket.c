@@ -60,6 +60,23 @@ static void test_unix_socket__replaces_only_a_stale_socket(void **state)
 	unit_dir_remove(&dir);
 }
 
+static void test_unix_socket__does_not_wait_for_a_listener_whose_backlog_is_full(void **state)
+{
+	struct unit_dir dir = unit_dir_make();
+	char *path = unit_path(&dir, "socket");
+	int listening = unix_socket_listen(path, NULL), fd;
+
+	(void)state;
+	assert_int_equal(listen(listening, 0), 0);
+	while ((fd = unix_socket_try_connect(path, NULL)) >= 0)
+		close(fd);
+	assert_int_equal(fd, -EAGAIN);
+	assert_int_equal(unix_socket_listen(path, NULL), -EADDRINUSE);
+	close(listening);
+	free(path);
+	unit_dir_remove(&dir);
+}
+
 static void test_unix_socket__a_tcp_connection_has_no_user(void **state)
 {
 	struct address any, bound, from;
