@@ -14,11 +14,11 @@ enum {
 	TLS_KEY_IDENTITY_BYTES = 25 /* "holdfast-" and 16 hexadecimal digits; not terminated */
 };
 
-/* libssl's callbacks point to this struct, so it must not move. */
 enum {
 	TLS_KEY_FILE_BYTES = 96 /* a longer path loses its beginning */
 };
 
+/* libssl's callbacks point to this struct, so it must not move. */
 struct tls_binding {
 	const struct tls_library *lib;
 	struct tls_credentials *credentials; /* holds a reference */

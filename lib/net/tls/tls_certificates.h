@@ -1,5 +1,6 @@
 /*
- * Loads certificates, private keys and revocation lists from PEM files. Private to net/tls.
+ * Loads certificates, private keys and revocation lists from PEM files. Private to net/tls and
+ * net/http/curl_tls.
  */
 #ifndef NET_TLS_TLS_CERTIFICATES_H
 #define NET_TLS_TLS_CERTIFICATES_H
