@@ -125,13 +125,15 @@ static int add_to_chain(struct loader *l, X509 *certificate, bool is_first, stru
 	uint64_t end_s = seconds_of(l, lib->X509_get0_notAfter(certificate));
 
 	keep_earlier(&l->expiry.cert_s, end_s);
-	if (is_first)
-		l->expiry.leaf_s = end_s;
-	if (is_first ? lib->SSL_CTX_use_certificate(l->context, certificate) != 1
-		     : lib->SSL_CTX_ctrl(l->context, SSL_CTRL_CHAIN_CERT, 1, certificate) != 1)
+	if (!is_first) {
+		if (lib->SSL_CTX_ctrl(l->context, SSL_CTRL_CHAIN_CERT, 1, certificate) != 1)
+			return library_error(l, "cannot use the certificate", err);
+		return 0; /* even if it has expired, because a peer may have another path */
+	}
+	l->expiry.leaf_s = end_s;
+	if (lib->SSL_CTX_use_certificate(l->context, certificate) != 1)
 		return library_error(l, "cannot use the certificate", err);
-	/* A peer may have another path than through an expired intermediate certificate. */
-	return is_first ? check_period(l, "certificate", start_s, end_s, err) : 0;
+	return check_period(l, "certificate", start_s, end_s, err);
 }
 
 /*
