@@ -2,10 +2,10 @@
  * Maps each lease of the source store to one lease of the destination store, so that
  * `paxosctl copy` can copy keys that expire.
  *
- * Two leases are never merged, even if they expire at the same time, because `once` and `dcount`
- * revoke a lease in order to delete just its keys. The map is not saved; a repeated copy rebuilds
- * it from the keys that both stores have. The map is the only part of a copy whose memory use grows
- * with the store, by about 50 bytes per lease.
+ * The copy grants a separate lease for each, even if they expire at the same time, because `once`
+ * and `dcount` revoke a lease in order to delete just its keys. The map is not saved; a repeated
+ * copy rebuilds it from the keys that both stores have. The map is the only part of a copy whose
+ * memory use grows with the store, by about 50 bytes per lease.
  */
 #ifndef ENGINE_PAXOSCTL_COPY_LEASE_MAP_H
 #define ENGINE_PAXOSCTL_COPY_LEASE_MAP_H
@@ -33,7 +33,8 @@ enum exit_code lease_map_translate(struct lease_map *m, uint64_t from, uint64_t 
 
 /*
  * Decide whether a lease of the destination can stand for one of the source. It can if it does not
- * expire earlier and no other lease has that role. If so, later translations return it.
+ * expire earlier and the source's lease has no other counterpart yet. If so, later translations
+ * return it.
  */
 enum exit_code lease_map_match(struct lease_map *m, uint64_t from, uint64_t to, bool *is_match);
 
