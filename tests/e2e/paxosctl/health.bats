@@ -1,5 +1,5 @@
 # Tests paxosctl health --without. tests/e2e/cluster/stall.bats has the cases with stalled disks.
-# shellcheck disable=SC2154 # net is set by members.bash
+# shellcheck disable=SC2154,SC2030,SC2031 # net is set by members.bash; each test sets its store
 # bats file_tags=slow
 
 load ../../lib/common
@@ -77,4 +77,16 @@ is_refused_for_a_link()
 	assert_stderr_has "http://$net.3:2379: the disk is nearly full"
 	mount -o remount,size=200m small
 	wait_until 120 paxosctl health --without a
+}
+
+@test "health: a local store on a full disk is unhealthy" {
+	mkdir small
+	mount -t tmpfs -o size=1m none small 2>/dev/null || skip_denied mounts
+	export HOLDFAST_STORE=local:$PWD/small/store.db
+	paxosctl put color red
+	paxosctl health
+	run cp /dev/zero small/filler
+	run_tool paxosctl health
+	assert_status 1
+	assert_stderr_has 'cannot write: no space left'
 }

@@ -30,13 +30,17 @@ int diagnosis_check_primaries(const char *url, uint64_t timeout_ms, struct err *
 /* Return whether the store accepts a write. The test grants a lease, which changes no key. */
 static bool can_write(struct store *s, const struct store_info *info, struct err *err)
 {
+	/*
+	 * A database grants a lease for STORE_KEYS even during a recovery period. A local: store
+	 * would defer that grant, and so write nothing.
+	 */
+	enum store_owner owner = store_is_local(s) ? STORE_NOBODY : STORE_KEYS;
 	uint64_t ttl_s = 1, lease;
 
 	/* A database at revision 0 has no store yet, and the test must not create one. */
 	if (store_has_failover_wait(s) && info->revision == 0)
 		return database_store_can_create(s, err);
-	/* A lease for STORE_KEYS is granted even during a recovery period. */
-	if (store_lease_grant(s, STORE_KEYS, &ttl_s, &lease, err) != STORE_DONE)
+	if (store_lease_grant(s, owner, &ttl_s, &lease, err) != STORE_DONE)
 		return false;
 	(void)store_lease_revoke(s, lease, err); /* or it expires */
 	return true;
