@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # paxosctl with leader changes in a three-member cluster, and with authentication.
-# shellcheck disable=SC2154 # status, output and stderr are set by run
+# shellcheck disable=SC2154,SC2030,SC2031 # status, output and stderr are set by run
 # bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
@@ -218,4 +218,21 @@ post()
 	run -0 env HOLDFAST_USER=root:a paxosctl put -s "http://127.0.0.1:$port" a b
 	kill "$!"
 	assert_output_is 7
+}
+
+@test "snapshot: etcd without a quorum does not replace a backup" {
+	needs_program etcd
+	start_store etcd
+	export HOLDFAST_STORE=$store_url
+	paxosctl snapshot -t 1m saved
+	cp saved earlier
+	# A second voter that never starts takes the quorum away.
+	curl -fsS -m 60 "$store_url/v3/cluster/member/add" \
+		-d "{\"peerURLs\":[\"http://127.0.0.1:$(free_port)\"]}"
+	run_tool paxosctl snapshot -t 1s saved
+	assert_status 69
+	cmp saved earlier
+	run_tool paxosctl member list -t 1s
+	assert_status 69
+	stop_store "$store_pid"
 }

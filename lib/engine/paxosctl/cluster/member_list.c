@@ -11,6 +11,21 @@
 
 #include "base/banned.h"
 
+/*
+ * Return whether a server has a quorum, by reading a key, and make that server the current one. A
+ * denial shows a quorum too, because etcd checks the permission last.
+ */
+static bool confirm_quorum(struct endpoints *e, struct arena *arena, struct err *err)
+{
+	struct kv_op op = { .type = KV_OP_RANGE,
+			    .range = { .keys.key = SPAN_LITERAL("health"), .is_keys_only = true } };
+	struct kv_program program = { .ops = &op, .op_count = 1 };
+	struct etcd_call call = etcd_call_of(&program, /* may_be_stale */ false, arena);
+	struct endpoints_response answer;
+
+	return endpoints_request(e, &call, &answer, err) != STORE_UNAVAILABLE;
+}
+
 static enum store_result request_members(struct member_list *list, struct endpoints *e,
 					 bool is_linearizable, struct err *err)
 {
@@ -20,6 +35,7 @@ static enum store_result request_members(struct member_list *list, struct endpoi
 				  .answer = &api__member_list_response__descriptor,
 				  .kind = ETCD_READ,
 				  .arena = &list->arena };
+	const Api__MemberListResponse *response;
 	struct endpoints_response answer;
 	enum store_result result;
 
@@ -27,11 +43,16 @@ static enum store_result request_members(struct member_list *list, struct endpoi
 	arena_reset(&list->arena);
 	result = endpoints_request(e, &call, &answer, err);
 	list->count = 0;
-	if (result == STORE_DONE) {
-		list->count = ((const Api__MemberListResponse *)answer.message)->n_members;
-		list->all = ((const Api__MemberListResponse *)answer.message)->members;
-	}
-	return result;
+	if (result != STORE_DONE)
+		return result;
+	response = (const Api__MemberListResponse *)answer.message;
+	/* etcd 3.4 lists its members even without a quorum. Only paxosd reports a protocol. */
+	if (is_linearizable && response->protocol[0] == '\0' &&
+	    !confirm_quorum(e, &list->arena, err))
+		return STORE_UNAVAILABLE;
+	list->count = response->n_members;
+	list->all = response->members;
+	return STORE_DONE;
 }
 
 enum store_result member_list_read(struct member_list *list, struct endpoints *e, struct err *err)
