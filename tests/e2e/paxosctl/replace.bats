@@ -105,6 +105,19 @@ refuses()
 	refuses 'running voter' replace b
 }
 
+@test "member replace: an outage after the removal does not give status 69" {
+	local replacer status=0
+
+	lose_c
+	paxosctl member replace -t 2m c >added 2>errors 3>&- 4>&- &
+	replacer=$!
+	wait_until 120 test -s added
+	stop_member a
+	stop_member b
+	wait "$replacer" || status=$?
+	assert_equal "$status" 120
+}
+
 @test "member replace: a second call gives the learner a new ID, and the first call fails" {
 	local first second status=0
 

@@ -444,21 +444,22 @@ static enum exit_code replace(const struct store_options *o, struct endpoints *c
 			      const struct member_listener *listener)
 {
 	enum exit_code code = remove_id(cluster, old->id);
+	const bool is_removed = code == EXIT_YES;
 	uint64_t id = 0;
 
 	if (code == EXIT_NO || code == EXIT_DENIED)
 		return code; /* the removal was refused, so nothing has changed */
-	if (code == EXIT_YES && old->islearner)
+	if (is_removed && old->islearner)
 		log_warning_hint(LOG_TEXT("member %s was still joining, and must begin again",
 					  label_of(old)),
 				 "stop it, empty its data directory, and start it");
-	if (code == EXIT_YES)
+	if (is_removed)
 		code = add(cluster, old->name, url, listener, &id);
 	if (code == EXIT_YES)
-		return await_voter(o, cluster, old->name[0] == '\0' ? url : old->name, id);
-	/* The old member is or may be gone, and its successor may be missing. */
-	suggest_add(o, cluster, old->name, url);
-	return code;
+		code = await_voter(o, cluster, old->name[0] == '\0' ? url : old->name, id);
+	else /* the old member is or may be gone, and its successor may be missing */
+		suggest_add(o, cluster, old->name, url);
+	return is_removed ? store_exit_after_write(code) : code;
 }
 
 enum exit_code member_replace(const struct store_options *o, struct endpoints *cluster,
