@@ -217,3 +217,26 @@ end_tokens()
 	wait "$watcher"
 	grep -q '"grpc_code":14.*etcdserver: no leader' c.stream
 }
+
+@test "watch: notices that the store's revision has gone back" {
+	local watcher first status=0
+
+	start_one
+	paxosctl put other 1
+	first=$(paxosctl put color red)
+	paxosctl watch --now color >current 3>&- 4>&- &
+	echo "$!" >>pids
+	paxosctl watch --from-rev "$first" color >seen 2>errors 3>&- 4>&- &
+	watcher=$!
+	wait_until 60 watches "$HOLDFAST_STORE" 2
+	wait_until 60 test -s seen
+	# Like a restore of etcd, a new store starts at a lower revision.
+	stop_member one
+	rm -r one.paxosd
+	launch one 1 --new
+	paxosctl put -t 1m color blue
+	wait_until 60 grep -q blue current
+	wait "$watcher" || status=$?
+	assert_equal "$status" 1
+	grep 'has gone back' errors
+}
