@@ -240,3 +240,36 @@ end_tokens()
 	assert_equal "$status" 1
 	grep 'has gone back' errors
 }
+
+etcd_logins()
+{
+	curl -sS "$store_url/metrics" |
+		awk '/^grpc_server_handled_total.*"OK".*"Authenticate"/ { print $2 }'
+}
+
+has_more_logins_than()
+{
+	(($(etcd_logins) > $1))
+}
+
+@test "watch: an idle watch keeps its stream when its token expires" {
+	local watcher logins
+
+	needs_program etcd
+	echo secret >key
+	ETCD_AUTH_TOKEN=jwt,sign-method=HS256,priv-key=$PWD/key,ttl=1h start_with_users etcd
+	paxosctl watch --from-rev "$(paxosctl put -t 1m color red)" --count 2 color \
+		>seen 2>errors 3>&- 4>&- &
+	watcher=$!
+	wait_until 60 test -s seen
+	# After this compaction, a new stream could not resume where this one is.
+	paxosctl put -t 1m other 1
+	paxosctl compact -t 1m "$(paxosctl put -t 1m other 2)"
+	token=$(post authenticate '{"name":"root","password":"secret"}' | jq -r .token)
+	logins=$(etcd_logins)
+	post role/add '{"name":"any"}' # this invalidates the signed tokens
+	wait_until 60 has_more_logins_than "$logins"
+	paxosctl put -t 1m color blue
+	wait "$watcher" || fail "$(cat errors)"
+	assert_equal "$(cut -f 4 seen | paste -s)" $'red\tblue'
+}
