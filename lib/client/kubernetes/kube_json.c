@@ -130,10 +130,13 @@ static void read_root(struct reader *r, struct span name)
 		json_pull_skip(&r->json);
 }
 
-/* A leader that steps down clears the holder, but leaves the time of its renewal. */
+/* Return whether another program holds the Lease, or has held it. */
 static bool is_foreign(const struct reader *r)
 {
-	return r->holder.len == 0 ? r->was_renewed : !span_equal(r->holder, SPAN_LITERAL(HOLDER));
+	/* A leader that steps down clears the holder, but leaves the time of its renewal. */
+	if (r->holder.len == 0)
+		return r->was_renewed;
+	return !span_equal(r->holder, SPAN_LITERAL(HOLDER));
 }
 
 void kube_json_parse(struct kube_json *out, struct span text)

@@ -131,7 +131,9 @@ static uint64_t wait_ms(const struct bench_load *l, uint64_t now_us)
 		until_us = l->next_us;
 	if (l->waiting != NULL && l->config->rate == 0)
 		until_us = now_us + 1000; /* poll for the end of a client's backoff */
-	return until_us > now_us ? (until_us - now_us + 999) / 1000 : 1;
+	if (until_us <= now_us)
+		return 1; /* a request is overdue, for example because all clients are busy */
+	return (until_us - now_us + 999) / 1000;
 }
 
 static void show(const struct bench_load *l, uint64_t now_us)
