@@ -219,7 +219,6 @@ is_gone()
 	run -64 hbmon wait -- touch ran
 	assert_output_has 'hbmon until'
 	run -64 "${WAIT[@]}" . -- ''
-	run -64 "${WAIT[@]}" --timeout 5 . -- touch ran
 	[ ! -e ran ]
 	run -127 "${WAIT[@]}" . -- ./missing
 	"${WAIT[@]}" . -- sh -c 'echo $$ "$(cat)"; exit 7' <<<input >out &

@@ -97,7 +97,7 @@ follow()
 	touch client/hosts
 	unshare -m mount --bind client/hosts /etc/hosts || skip_denied namespaces
 	start_on client unshare -m sh -c "mount --bind hosts /etc/hosts &&
-		$(doc_block wait-and-retry './smoke-test')"
+		$(doc_block wait-and-retry './smoke-test' | grep smoke-test)"
 	waiter=$!
 	wait_until 60 test -s client/log
 	echo "${host_address[app]} app" >>client/hosts
