@@ -2,8 +2,8 @@
  * Finds the passwords in URLs and database connection strings, and hides or removes them, so that
  * they do not appear in messages.
  *
- * No function here allocates memory except redact_keywords, so the others are safe to call while
- * reporting any error.
+ * Only redact_has_password and redact_keywords allocate memory, so the other functions are safe to
+ * call while reporting any error.
  */
 #include "base/redact.h"
 
@@ -11,6 +11,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/mem.h"
 #include "base/num.h"
 #include "base/url.h"
 
@@ -225,11 +226,13 @@ void redact_remove_passwords(char *text)
 
 bool redact_has_password(const char *text)
 {
-	char copy[LIMIT_ERR_BYTES];
+	char *copy = mem_copy(text, strlen(text));
+	bool has_password;
 
-	(void)snprintf(copy, sizeof(copy), "%s", text);
 	hide_all(copy, 3);
-	return strncmp(copy, text, sizeof(copy) - 1) != 0;
+	has_password = strcmp(copy, text) != 0;
+	mem_free(copy);
+	return has_password;
 }
 
 /*

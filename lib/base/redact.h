@@ -38,7 +38,7 @@ void redact_valid_url(char *text);
 /* Like redact_urls, but leave each password empty and keep NAME, so that a URL remains usable. */
 void redact_remove_passwords(char *text);
 
-/* Return whether the first LIMIT_ERR_BYTES of text hold a password. NAME@HOST does not count. */
+/* Return whether text contains a password. NAME@HOST does not count. */
 bool redact_has_password(const char *text);
 
 struct redacted {

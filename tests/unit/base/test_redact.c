@@ -82,3 +82,17 @@ static void test_redact__leaves_other_text_alone(void **state)
 		assert_redacted(texts[i], texts[i]);
 	assert_string_equal(redact_address(span_str("")).text, "");
 }
+
+/* The access tokens that cloud databases accept as passwords have up to a few kilobytes. */
+static void test_redact__detects_a_long_password(void **state)
+{
+	char url[8192];
+
+	(void)state;
+	(void)snprintf(url, sizeof(url), "postgres://app:%08000d@db/app", 0);
+	assert_true(redact_has_password(url));
+	(void)snprintf(url, sizeof(url), "postgres://app@db/app?options=%08000d&password=x", 0);
+	assert_true(redact_has_password(url));
+	(void)snprintf(url, sizeof(url), "postgres://app@db/app?options=%08000d", 0);
+	assert_false(redact_has_password(url));
+}
