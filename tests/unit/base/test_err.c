@@ -113,3 +113,16 @@ static void test_err__set_hinted_escapes_the_text_once_and_hides_passwords(void 
 	assert_null(strstr(err.text, "secret"));
 	assert_string_equal(err.hint, "wait 5 s");
 }
+
+static void test_err__a_long_password_is_hidden_before_truncation(void **state)
+{
+	struct err err;
+
+	(void)state;
+	err_set(&err, -EIO, "redis://a:%02000d@h", 0);
+	assert_string_equal(err.text, "redis://a:***@h");
+	err_wrap(&err, -EIO, "redis://b:%02000d@h", 0);
+	assert_string_equal(err.text, "redis://b:***@h: redis://a:***@h");
+	err_set_hinted(&err, -EIO, ERR_TEXT("redis://c:%02000d@h", 0), "retry");
+	assert_string_equal(err.text, "redis://c:***@h");
+}
