@@ -73,7 +73,9 @@ if [ -s ca.key ] && [ ! -e ca.pem ]; then
 	exit 1
 fi
 # Each CA has its own name, so that a host can trust the old one and the new one during a rotation.
-[ -e ca.pem ] || create "holdfast-ca-$(date +%s)" ca.key ca.pem -days 3650
+# Strict clients, such as Python 3.13, refuse a CA without these extensions.
+[ -e ca.pem ] || create "holdfast-ca-$(date +%s)" ca.key ca.pem -days 3650 \
+	-addext basicConstraints=critical,CA:TRUE -addext keyUsage=critical,keyCertSign,cRLSign
 end=$(openssl x509 -in ca.pem -noout -enddate)
 if ! openssl x509 -in ca.pem -noout -checkend 0 >/dev/null; then
 	echo "${0##*/}: cannot issue certificates: ca.pem expired on ${end#*=}" >&2

@@ -87,6 +87,8 @@ assert_no_temporary_files()
 	cat ca.pem ca.key paxosd.key >kept
 	"$examples/make-credentials.sh" db1.example "$net.1"
 	cat ca.pem ca.key paxosd.key | cmp - kept
+	# Python 3.13 and later verify strictly by default.
+	openssl verify -x509_strict -CAfile ca.pem member.pem root.pem jobs.pem
 	run -1 "$examples/make-credentials.sh" 10.0.0
 	assert_equal "$(stat -c %a ca.key paxosd.key member.pem root.pem jobs.pem | uniq)" 600
 	launch a 1 --new -k paxosd.key --tls-ca ca.pem --tls-cert member.pem
