@@ -158,7 +158,7 @@ hold()
 compete()
 {
 	# The default store is local, so every host would get the lock.
-	if [[ $(dlock --show-store) != @(http|postgres|redis)* ]]; then
+	if [[ $(dlock --show-store) != @(http|postgres|redis|valkey)* ]]; then
 		log '/etc/holdfast.conf or HOLDFAST_STORE must name a database or a cluster'
 		exit 64
 	fi

@@ -231,6 +231,8 @@ follow()
 
 @test "virtual-ip: a database can be the store, but a local file cannot" {
 	HOLDFAST_STORE=local:$PWD/store CHECK=true run -64 on a timeout 60 "$VIP_RECIPE" "$VIP" eth0
+	# The store is accepted, so the script proceeds to the missing interface.
+	HOLDFAST_STORE=valkey://10.0.0.3 CHECK=true run -71 on a "$VIP_RECIPE" "$VIP" missing
 	postgres_start
 	# The server's Unix socket is accessible from every network namespace.
 	port=$(<"$POSTGRES_DIR/primary.port")
