@@ -50,8 +50,10 @@ static char *hide_after_scheme(char *authority, size_t stars_max)
 	if (*colon != ':' || is_port(colon))
 		return authority;
 	at = strchr(colon, '@');
-	return at == NULL ? authority
-			  : hide(colon, memrchr(at, '@', strcspn(at, WHITESPACE)), stars_max);
+	if (at == NULL)
+		return authority;
+	/* The password may contain an '@' itself, so it extends to the last one of the word. */
+	return hide(colon, memrchr(at, '@', strcspn(at, WHITESPACE)), stars_max);
 }
 
 /* Without a scheme, require a port and no slash, so that file names are left alone. */
@@ -301,15 +303,15 @@ struct redacted redact_address(struct span address)
 /* Return the length of a libpq value, which ends at a space or at its closing quote. */
 static size_t value_size(struct span value)
 {
-	size_t i = 0;
 	bool is_quoted = value.len > 0 && value.data[0] == '\'';
 
-	/* Start after the opening quote, and count the closing one. */
-	for (i = is_quoted; i < value.len; i++) {
+	for (size_t i = is_quoted ? 1 : 0; i < value.len; i++) {
 		if (value.data[i] == '\\')
-			i++;
-		else if (is_quoted ? value.data[i] == '\'' : value.data[i] == ' ')
-			return i + is_quoted;
+			i++; /* skip the escaped character */
+		else if (is_quoted && value.data[i] == '\'')
+			return i + 1;
+		else if (!is_quoted && value.data[i] == ' ')
+			return i;
 	}
 	return value.len;
 }

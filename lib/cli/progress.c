@@ -31,7 +31,7 @@
 enum {
 	DRAW_EVERY_MS = 250,
 	DRAW_AFTER_MS = 1000, /* for PROGRESS_AUTO */
-	RATE_LINES = 32, /* approximate window of the rate's moving average */
+	RATE_SAMPLES = 32, /* approximate window of the rate's moving average */
 	NAME_SHOWN_BYTES = 40, /* longer paths lose their leading directories */
 	CATCH_UP_NS = 100000000 /* how much unused time the rate limit lets readers make up for */
 };
@@ -57,7 +57,7 @@ struct progress_drawer {
 	int pause_ms; /* delay before drawing starts */
 	uint64_t start_ms;
 	uint64_t drawn_ms, drawn_bytes; /* values at the last redraw */
-	uint64_t lines; /* samples in the moving average */
+	uint64_t samples; /* in the moving average */
 	uint64_t rate; /* bytes per second */
 	char name[PROGRESS_NAME_BYTES];
 };
@@ -69,8 +69,8 @@ static uint64_t find_rate(struct progress_drawer *d, uint64_t bytes, uint64_t no
 	uint64_t rate =
 		(bytes - d->drawn_bytes) * 1000 / (now_ms > since_ms ? now_ms - since_ms : 1);
 
-	d->lines += d->lines < RATE_LINES;
-	d->rate = (d->rate * (d->lines - 1) + rate) / d->lines;
+	d->samples += d->samples < RATE_SAMPLES ? 1 : 0;
+	d->rate = (d->rate * (d->samples - 1) + rate) / d->samples;
 	d->drawn_ms = now_ms;
 	d->drawn_bytes = bytes;
 	return d->rate;
