@@ -433,6 +433,7 @@ void subject_table_restore(struct subject_table *s, const struct event *e)
 		suppression->state = state;
 	else if (suppression->state == PEER_UNKNOWN)
 		suppression->state = e->announced;
+	suppression->is_suspect = state == PEER_SUSPECT;
 	suppression->is_degraded = e->condition == SUPPRESSION_CONDITION_DEGRADED ||
 				   (suppression->state == PEER_UP && has_hidden_warning);
 	/* The penalty is not stored, so the timer announces the end of flapping at once. */

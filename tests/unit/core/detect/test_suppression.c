@@ -80,8 +80,8 @@ static void test_suppression__a_failure_during_maintenance_is_announced_once_aft
 }
 
 /*
- * The sender recovered during maintenance but is suspect when it ends. The recovery is still
- * announced.
+ * The sender recovered during maintenance but is suspect when it ends. The recovery is
+ * announced once the sender is up again, because a hook gets the state at the time of the event.
  */
 static void test_suppression__a_suspicion_hides_no_change(void **state)
 {
@@ -96,8 +96,11 @@ static void test_suppression__a_suspicion_hides_no_change(void **state)
 	assert_int_equal(suppression_change(&o, PEER_UP, PEER_HEARD, MINUTE), SUPPRESSION_QUIET);
 	assert_int_equal(suppression_change(&o, PEER_SUSPECT, PEER_SILENT, 9 * MINUTE),
 			 SUPPRESSION_QUIET);
-	assert_int_equal(suppression_tick(&o, 10 * MINUTE), SUPPRESSION_CHANGED);
-	assert_int_equal(o.state, PEER_UP);
+	assert_int_equal(suppression_tick(&o, 10 * MINUTE), SUPPRESSION_QUIET);
+	assert_int_equal(suppression_due_ms(&o), UINT64_MAX);
+	(void)suppression_change(&o, PEER_UP, PEER_HEARD, 11 * MINUTE);
+	assert_int_equal(suppression_tick(&o, 11 * MINUTE), SUPPRESSION_CHANGED);
+	assert_int_equal(o.announced_state, PEER_UP);
 }
 
 static void test_suppression__brief_changes_are_suppressed(void **state)
@@ -260,6 +263,22 @@ static void test_suppression__a_new_failure_in_maintenance_is_announced(void **s
 	assert_int_equal(suppression_change(&o, PEER_UP, PEER_HEARD, 3), SUPPRESSION_QUIET);
 	assert_int_equal(suppression_change(&o, PEER_DOWN, PEER_GONE, 4), SUPPRESSION_QUIET);
 	assert_int_equal(suppression_tick(&o, MINUTE), SUPPRESSION_CHANGED);
+}
+
+static void test_suppression__flapping_ends_only_after_a_suspicion(void **state)
+{
+	struct suppression o = start();
+
+	(void)state;
+	(void)suppression_change(&o, PEER_DOWN, PEER_GONE, 2);
+	(void)suppression_change(&o, PEER_UP, PEER_HEARD, 3);
+	assert_int_equal(suppression_change(&o, PEER_DOWN, PEER_GONE, 4), SUPPRESSION_FLAPPING);
+	assert_int_equal(suppression_change(&o, PEER_UP, PEER_HEARD, 5), SUPPRESSION_QUIET);
+	(void)suppression_change(&o, PEER_SUSPECT, PEER_SILENT, 6);
+	assert_int_equal(suppression_tick(&o, 90 * MINUTE), SUPPRESSION_QUIET);
+	(void)suppression_change(&o, PEER_UP, PEER_HEARD, 91 * MINUTE);
+	assert_int_equal(suppression_tick(&o, 91 * MINUTE), SUPPRESSION_STABLE);
+	assert_int_equal(o.announced_state, PEER_UP);
 }
 
 static void test_suppression__an_endless_crash_loop_is_announced_each_half_life(void **state)

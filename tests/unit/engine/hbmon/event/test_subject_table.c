@@ -81,6 +81,24 @@ static void test_subject_table__a_restored_suspicion_is_not_announced(void **sta
 	end(&w);
 }
 
+static void test_subject_table__a_restored_suspicion_delays_a_withheld_recovery(void **state)
+{
+	struct event e = { .name = "a", .state = PEER_UP, .announced = PEER_DOWN };
+	struct world w;
+	struct subject *s;
+
+	(void)state;
+	begin(&w);
+	subject_table_restore(w.subjects, &e);
+	e.state = PEER_SUSPECT;
+	subject_table_restore(w.subjects, &e);
+	s = subject_table_find(w.subjects, SPAN_LITERAL("a"), SUBJECT_SENDER);
+	assert_int_equal(suppression_due_ms(&s->suppression), UINT64_MAX);
+	s = change(&w, PEER_UP, PEER_HEARD);
+	assert_int_equal(suppression_due_ms(&s->suppression), 0);
+	end(&w);
+}
+
 static void test_subject_table__an_incident_keeps_its_number_until_recovery(void **state)
 {
 	struct world w;
