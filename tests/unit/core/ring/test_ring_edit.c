@@ -62,6 +62,10 @@ static void test_ring_edit__removing_a_node_removes_its_line(void **state)
 	assert_int_equal(ring_edit_set(span_str(ring), SPAN_LITERAL("d"), SPAN_LITERAL("zone"),
 				       SPAN_LITERAL("x"), &to),
 			 -ENOENT);
+	/* The parser skips a byte order mark at the start of any line. */
+	assert_int_equal(
+		ring_edit_count(SPAN_LITERAL("node a\n\xef\xbb\xbfnode a\n"), SPAN_LITERAL("a")),
+		2);
 	buf_release(&to);
 }
 
