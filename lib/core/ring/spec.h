@@ -20,7 +20,7 @@
  * - id=, slots= and tokens= apply to haproxy, Redis and Cassandra respectively.
  * - state=down or state=drain means that the node receives no keys. The keys of other nodes do not
  *   move as a result, unless the original algorithm moves them (twemproxy, libmemcached, haproxy,
- *   envoy, modulo).
+ *   envoy, carbon-c-relay, modulo).
  *
  * A libketama server list, with ADDRESS [WEIGHT] on each line, is also accepted.
  */
