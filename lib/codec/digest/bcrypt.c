@@ -32,6 +32,12 @@ static const char *const functions[] = { CRYPT_FUNCTIONS(DYNLIB_NAME) NULL };
 static struct dynlib library = DYNLIB_INIT(functions, &libcrypt, "libcrypt1", "libxcrypt",
 					   "libcrypt.so.1", "libcrypt.so.2");
 
+static bool is_bcrypt_digit(char c)
+{
+	return c == '.' || c == '/' || (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') ||
+	       (c >= 'A' && c <= 'Z');
+}
+
 unsigned bcrypt_cost(struct span hash)
 {
 	const char *h = hash.data;
@@ -41,8 +47,7 @@ unsigned bcrypt_cost(struct span hash)
 	    (h[2] != 'a' && h[2] != 'b' && h[2] != 'y') || h[3] != '$' || h[6] != '$')
 		return 0;
 	for (size_t i = PREFIX_BYTES; i < hash.len; i++)
-		if (h[i] != '.' && h[i] != '/' && (h[i] < '0' || h[i] > '9') &&
-		    (h[i] < 'a' || h[i] > 'z') && (h[i] < 'A' || h[i] > 'Z'))
+		if (!is_bcrypt_digit(h[i]))
 			return 0;
 	return num_parse(span_of(h + 4, 2), COST_MIN, COST_MAX, &cost) == 0 ? (unsigned)cost : 0;
 }

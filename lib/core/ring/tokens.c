@@ -22,11 +22,12 @@ static const uint64_t middle = (uint64_t)1 << 63; /* position of token 0 */
 bool ring_token_parse(struct span text, uint64_t *at)
 {
 	bool is_negative = span_starts(text, SPAN_LITERAL("-"));
-	uint64_t size;
+	size_t sign_len = is_negative ? 1 : 0;
+	uint64_t magnitude, magnitude_max = is_negative ? middle : middle - 1;
 
-	if (num_parse(span_from(text, is_negative), 0, middle - !is_negative, &size) < 0)
+	if (num_parse(span_from(text, sign_len), 0, magnitude_max, &magnitude) < 0)
 		return false;
-	*at = is_negative ? middle - size : middle + size;
+	*at = is_negative ? middle - magnitude : middle + magnitude;
 	return true;
 }
 
