@@ -60,7 +60,8 @@ last_request()
 }
 
 @test "hbmon probe: a command's long output does not displace a warning" {
-	check 1 'but the limit is 1ms' --max-latency 1ms 'exec:sleep 0.2; printf %0600d 0'
+	check 1 'but the limit is 1ms' --max-latency 1ms \
+		'exec:timeout 0.2 tail -f /dev/null; printf %0600d 0'
 }
 
 @test "hbmon probe: matching a hostile body takes limited time and memory" {

@@ -103,7 +103,7 @@ run_until_lock_wait_ends()
 @test "tpc-coord: an abort after a wait for a locked file is retryable" {
 	lose_coordinator
 	wait_until 120 run_until_lock_wait_ends
-	[ "$(cat status)" = 75 ]
+	assert_file_is status 75
 	grep "retry 1 of 1: .*page: locked by the branch $branch" errors
 	grep 'orphans --list' errors
 }
