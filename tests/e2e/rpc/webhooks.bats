@@ -67,6 +67,23 @@ push_body()
 			"$HOLDFAST_SOURCE/man/rpc-webhooks.7")
 }
 
+@test "webhooks: a delivery does not overtake one whose body is still being stored" {
+	needs_strace
+	# shellcheck disable=SC2317 # start_server calls it
+	rpc() {
+		exec strace -D -f -b execve -o /dev/null -P "$PWD/state/spool" -e trace=fsync \
+			-e inject=fsync:delay_enter=3s rpc "$@"
+	}
+	serve_hooks "command = sh -c 'echo \$RPC_KEY >>runs'" 'webhook = bearer secret' 'sync = no'
+	unset -f rpc
+	curl -sf -H "Authorization: Bearer $(cat secret)" -H 'Idempotency-Key: old' -d body \
+		"$hooks/hooks/deploy" 3>&- &
+	wait_until 30 compgen -G 'state/spool/*.in'
+	bearer new -d ''
+	finish_job
+	assert_file_is runs $'old\nnew'
+}
+
 @test "webhooks: deliveries run in order and once each, even if the server is killed" {
 	cat >deploy <<-'END'
 		echo "start $RPC_KEY" >>runs

@@ -260,6 +260,23 @@ static bool needs_durable_end(const struct live_job *j)
 }
 
 /*
+ * Return whether a new job must wait for an earlier job of its method, whose input is still being
+ * written. Jobs run in the order in which their records are first written.
+ */
+static bool awaits_earlier_input(const struct live_job *j)
+{
+	if (j->phase != JOB_PHASE_ACCEPTING || j->stored_bytes > 0)
+		return false; /* it is not new */
+	if (j->is_executor_call)
+		return false; /* the executor has queued it already */
+	for (const struct live_job *other = j->table->jobs; other != j; other = other->next)
+		if (other->phase == JOB_PHASE_INPUT &&
+		    strcmp(other->record.info.method, j->record.info.method) == 0)
+			return true;
+	return false;
+}
+
+/*
  * Take every step that has become possible for a job: write its record, accept it, run it, and free
  * it once its end has been stored.
  */
@@ -269,6 +286,8 @@ static void advance_job(struct live_job *j)
 
 	if (j->phase == JOB_PHASE_INPUT)
 		return; /* another thread is still writing its input */
+	if (awaits_earlier_input(j))
+		return;
 	save(j);
 	if (j->phase == JOB_PHASE_ACCEPTING && job_await_sync(j))
 		accept_job(j);
