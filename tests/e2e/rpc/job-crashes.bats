@@ -489,6 +489,11 @@ start_dying()
 	submit b input
 	assert_job "$job" 0
 	assert_runs 'a binput'
+	# The server stays ready while it can make room by deleting old output.
+	wait_until 30 test ! -e "${filler%/*}/spool/$job.events"
+	head -c 1M /dev/zero >"$filler" || :
+	curl -sf --unix-socket socket http://localhost/readyz
+	submit c
 }
 
 @test "jobs: limits refuse new jobs and delete old output, but keep keys" {
