@@ -102,14 +102,21 @@ update()
 }
 
 @test "ckcheck update: without a backup copy, lost lines come from the previous manifest" {
-	make_archive
-	echo new >p/9
-	ckcheck update -q S p
-	sed -i '5,$d' S
-	rot p/6
-	for _ in 1 2; do
-		run -1 --separate-stderr ckcheck update -q S p
-		assert_output_is $'FAILED\tp/6'
+	for variant in plain scrubbed; do
+		echo "$variant"
+		rm -rf p good S*
+		make_archive
+		echo new >p/9
+		ckcheck update -q S p
+		sed -i '5,$d' S
+		rot p/6
+		for _ in 1 2; do
+			[ $variant != scrubbed ] || ckcheck scrub -q S
+		done
+		for _ in 1 2; do
+			run -1 --separate-stderr ckcheck update -q S p
+			assert_output_is $'FAILED\tp/6'
+		done
 	done
 }
 

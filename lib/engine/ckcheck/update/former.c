@@ -22,7 +22,7 @@
 
 /*
  * Return whether the backup of the state belongs to another version of the manifest. The state
- * itself forgets that as soon as a scrub saves it.
+ * itself does not show that if it was lost, or was replaced together with the manifest.
  */
 static bool is_other_version(const struct manifest_edit *edit, const char *state_copy)
 {
