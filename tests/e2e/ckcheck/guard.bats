@@ -188,6 +188,24 @@ expect_stop()
 	expect_silence
 }
 
+@test "ckcheck update: the guard counts the files that a chain of renames overwrites" {
+	fill p/a 12
+	fill p/b 12
+	fill p/c 12
+	record
+	rm -r p/a
+	mv p/b p/a
+	mv p/c p/b
+	expect_stop '12 of 36 files changed or vanished, and the limit is 9'
+	expect_silence --accept p/a
+
+	# A rotation counts only once for each chain.
+	rm -r p/a
+	mv p/b p/a
+	fill p/b 12
+	expect_silence --max-changes 12
+}
+
 @test "ckcheck update: a file that became empty keeps its checksum and its protection" {
 	fill p 40
 	: >p/empty

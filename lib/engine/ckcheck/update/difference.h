@@ -33,6 +33,7 @@ struct difference {
 	const struct origin *origin;
 	bool is_racy; /* as in struct update_job */
 	bool is_accepted; /* classified, and waiting to replace the checksum of its line */
+	bool is_net_loss; /* it has overwritten a listed file, and the archive has one file less */
 	uint8_t marks; /* of an unlisted file: its evidence of a copy */
 	uint32_t algs;
 	const uint8_t *digests; /* one for each bit of algs, lowest first, without padding */
