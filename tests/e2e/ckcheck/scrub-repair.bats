@@ -324,6 +324,24 @@ make_equal_files()
 }
 
 # bats test_tags=slow,ci
+@test "ckcheck scrub: a budget reaches a set although every update rereads its files" {
+	# Each scrub reads only p/z, which is listed first, but is not the set's first member.
+	mkdir p
+	head -c 90000 /dev/urandom >p/z
+	ckcheck update -q S p
+	head -c 10000 /dev/urandom >p/a
+	ckcheck update -q --protect 10% S p
+	touch -d '-1 hour' S.recovery/*.par2
+	smash S.recovery/*.vol*.par2
+	for _ in {1..20}; do
+		chmod u+r p/a p/z
+		ckcheck update -q --protect 10% S p
+		run ckcheck scrub -q -b 10% S
+		[ "$status" -eq 0 ] || break
+	done
+	assert_output_has '1 damaged or missing recovery set'
+}
+
 @test "ckcheck scrub: --restore does not read the unchanged files of other sets" {
 	for directory in p .; do
 		mkdir "$BATS_TEST_TMPDIR/in-$directory"
