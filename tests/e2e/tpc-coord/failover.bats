@@ -178,3 +178,51 @@ commit_and_lose_commit()
 	run -123 tpc-coord run --store "$store_url" --log third --id move plan
 	has 100 110
 }
+
+# Make the service "ledger" lead to the server with this port.
+direct_ledger_to()
+{
+	printf '[ledger]\nhost=%s\nport=%s\nuser=test\ndbname=postgres\n' "$db_dir" "$1" >services
+	export PGSERVICEFILE=$PWD/services
+}
+
+@test "tpc-coord: a standby at the address does not prove that a branch is gone" {
+	start_standby
+	pg_address=${pg_address/5439/5440} wait_for pg
+	direct_ledger_to 5439
+	write_plan pg:service=ledger
+	start_transfer --id move
+	kill -KILL "$coordinator"
+	wait "$coordinator" || :
+	open_gate
+	direct_ledger_to 5440
+	run_tool tpc-coord recover --log log -t 1
+	assert_status 75
+	run -3 tpc-coord orphans --log log --list "${pg_address/5439/5440}"
+	direct_ledger_to 5439
+	run -0 tpc-coord recover --log log
+	has 100 100
+
+	tpc-coord run --log log -t 120 plan
+	direct_ledger_to 5440
+	run -75 tpc-coord recover --log log -t 1
+	run_tool tpc-coord orphans --log log -t 120
+	assert_status 3
+	assert_stderr_has 'the server is a standby'
+}
+
+@test "tpc-coord: recovery accepts a standby from which transactions only read" {
+	local standby=${pg_address/5439/5440}
+
+	start_standby
+	pg_address=$standby wait_for pg
+	printf 'copy %s\n\tselect 1\n' "$standby" >>plan
+	start_transfer --id move
+	kill -KILL "$coordinator"
+	wait "$coordinator" || :
+	open_gate
+	run -0 tpc-coord recover --log log
+	run -0 tpc-coord orphans --log log -t 120 "$standby"
+	run -0 tpc-coord orphans --log log -t 120 "$standby target_session_attrs=standby"
+	has 100 100
+}

@@ -192,6 +192,11 @@ const struct participant_type participant_missing = {
 	.release = release_missing,
 };
 
+bool participant_is_standby(const char *server)
+{
+	return span_ends(span_str(server), SPAN_LITERAL(PARTICIPANT_STANDBY_MARK));
+}
+
 bool participant_is_shared(struct span address)
 {
 	char *text = mem_copy(address.data, address.len);
