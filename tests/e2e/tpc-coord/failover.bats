@@ -9,6 +9,7 @@ load ../../lib/common
 load ../../lib/store
 load ../../lib/databases
 load ../../lib/standby
+load ../../lib/coordinator
 
 setup_file()
 {
@@ -224,5 +225,19 @@ direct_ledger_to()
 	run -0 tpc-coord recover --log log
 	run -0 tpc-coord orphans --log log -t 120 "$standby"
 	run -0 tpc-coord orphans --log log -t 120 "$standby target_session_attrs=standby"
+	has 100 100
+}
+
+@test "tpc-coord serve: leaves a standby once the address leads to the primary again" {
+	start_standby
+	pg_address=${pg_address/5439/5440} wait_for pg
+	direct_ledger_to 5439
+	after_prepare "kill -KILL \$PPID" ledger pg:service=ledger 'delete from account' >plan
+	run -137 tpc-coord run --log log -t 120 --jobs 1 plan
+	direct_ledger_to 5440
+	start_serve --log log 2>served
+	wait_until 60 grep -q 'rollback failed: the server is a standby' served
+	direct_ledger_to 5439
+	wait_until 60 is_true pg 'select count(*) = 0 from pg_prepared_xacts'
 	has 100 100
 }
