@@ -205,6 +205,24 @@ stores()
 	assert_equal "$(cat mon1 mon2 mon3 | wc -l)" 9
 }
 
+@test "hbmon: monitors consult each other while only one of them has the new key" {
+	make_key fresh
+	detect=500ms
+	observers=${address[mon1]},${address[mon2]}
+	key=fresh start mon1 --old-key-file master
+	start mon2
+	send web1
+	wait_until 60 shows mon1 web1 up
+	wait_until 60 shows mon2 web1 up
+	kill -STOP "${pid[web1]}"
+	wait_until 60 shows mon1 web1 down
+	wait_until 60 shows mon2 web1 down
+	stop web1
+	# mon2 can learn only from the answers of mon1 that this process is up.
+	observers=${address[mon1]} send web1
+	wait_until 60 shows mon2 web1 up
+}
+
 @test "hbmon: dead monitors and a lost quorum are reported, and so is their recovery" {
 	detect=500ms
 	start_all
