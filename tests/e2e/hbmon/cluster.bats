@@ -223,6 +223,19 @@ stores()
 	wait_until 60 shows mon2 web1 up
 }
 
+@test "hbmon: a monitor that returns to the old key stays in the cluster" {
+	make_key fresh
+	detect=500ms
+	for name in mon1 mon2 mon3; do
+		key=fresh start "$name" --old-key-file master
+	done
+	wait_until 60 all counts 3
+	stop mon3
+	wait_until 60 counts mon1 2
+	start mon3
+	wait_until 60 all counts 3
+}
+
 @test "hbmon: dead monitors and a lost quorum are reported, and so is their recovery" {
 	detect=500ms
 	start_all
