@@ -288,6 +288,17 @@ bool api_retry_denied(struct api_call *call, enum kv_error denial)
 	return true;
 }
 
+/*
+ * Return whether a route relies on its admission to refuse a revoked token. Ranges and watches
+ * check the token again after their own read, and a serializable range must work without a quorum.
+ */
+static bool checks_token_only_at_admission(const struct api_route *route)
+{
+	if (route->right == API_FOR_USERS)
+		return route->handler != api_range;
+	return route->handler == api_alarm;
+}
+
 /* Return whether the call may be admitted and served without a linearizable read first. */
 static bool may_use_local_state(const struct api_call *call)
 {
@@ -314,8 +325,9 @@ static bool is_without_rights(const struct api_call *call)
 /*
  * Most calls are admitted at once, according to this member's copy of the users and roles. That
  * copy may be stale, so some calls are decided only after a linearizable read: calls that would be
- * denied, and calls to API_FOR_ROOT routes. Just after a restart, nearly every call waits for such
- * a read, because the copy may even date from before authentication was enabled.
+ * denied, calls to API_FOR_ROOT routes, and calls with a token if no read has confirmed the copy
+ * recently. Just after a restart, nearly every call waits for such a read, because the copy may
+ * even date from before authentication was enabled.
  */
 void api_dispatch(struct api_call *call)
 {
@@ -323,6 +335,9 @@ void api_dispatch(struct api_call *call)
 		call->refusal = api_admit(call);
 		call->is_provisional = call->refusal == KV_OK && !is_without_rights(call);
 	}
+	if (call->is_provisional && call->has_verified_token &&
+	    checks_token_only_at_admission(call->route))
+		call->is_provisional = api_may_trust_tokens(call->api);
 	/* The input must be kept if the call waits for a read, or is a stream of requests. */
 	if (!call->is_provisional || call->route->shape == API_BIDI_STREAM)
 		call->request->transport->hold(call->request);
@@ -406,6 +421,7 @@ void api_free(struct api *api)
 {
 	if (api == NULL)
 		return;
+	replica_cancel(api->replica, api); /* the read of api_may_trust_tokens */
 	api_password_close(api);
 	api_login_close(api);
 	api_range_close(api);

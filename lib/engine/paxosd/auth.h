@@ -16,12 +16,29 @@
  * without storing it. A token expires after a day, or when the password changes, the user is
  * deleted, or the secret is replaced. The day is measured by the wall clock of the member that
  * receives the token.
+ *
+ * A log entry names its user but not the token, so the store cannot refuse a revoked token when it
+ * applies a write. Two rules ensure that no member accepts a write with a token whose revocation
+ * has been acknowledged, however far that member lags:
+ *
+ * 1. A member checks the token of a write only against state that a linearizable read has
+ *    confirmed. It may rely on that read for API_TRUST_MS after the read started.
+ * 2. A revocation is acknowledged only API_REVOCATION_MS after it was committed. By then, no member
+ *    relies on a read that started before the commit.
+ *
+ * This requires clocks that run at about the same rate, but not clocks that agree.
  */
 #ifndef ENGINE_PAXOSD_AUTH_H
 #define ENGINE_PAXOSD_AUTH_H
 
 #include "core/kv/auth.h"
 #include "engine/paxosd/call.h"
+
+/* Members of different versions run together, so a release must never raise API_TRUST_MS. */
+enum {
+	API_TRUST_MS = 500,
+	API_REVOCATION_MS = 600
+};
 
 /*
  * Set call->caller, and check its access to the route against this member's state. Return KV_OK or
@@ -47,6 +64,13 @@ void api_refuse(struct api_call *call, enum kv_error error);
  * deletion of its user has revoked since. A token that has only expired is not revoked.
  */
 bool api_is_revoked(const struct api_call *call);
+
+/*
+ * Return whether this member is known to have applied every acknowledged revocation of tokens. If
+ * not, the caller must do a linearizable read first. This also starts a read of its own when half
+ * of API_TRUST_MS has passed, so that a steady flow of requests never waits.
+ */
+bool api_may_trust_tokens(struct api *api);
 
 /*
  * Check one of the caller's permissions. Return KV_OK, or else note the missing permission for the

@@ -60,7 +60,7 @@ struct api_renewals {
 	struct fifo queue; /* the unanswered renewals, oldest first */
 	size_t count;
 	bool has_input_ended; /* or a renewal was denied, which will end the stream */
-	bool is_submitting; /* replica_write is running */
+	bool is_submitting; /* start_renewal is calling the replica */
 };
 
 static void on_granted(void *arg, enum replica_result result, const struct kv_reply *reply);
@@ -294,7 +294,7 @@ static void on_renewed(void *arg, enum replica_result result, const struct kv_re
 {
 	struct renewal *renewal = arg;
 	struct share *share = renewal->share;
-	/* If this runs inside replica_write, the stream's loop is active and continues itself. */
+	/* If this runs inside start_renewal, the stream's loop is active and continues itself. */
 	bool is_inside_submit = renewal->call != NULL && renewal->call->renewals->is_submitting;
 
 	share->pending--;
@@ -316,6 +316,33 @@ static void on_renewed(void *arg, enum replica_result result, const struct kv_re
 	release_share(share);
 }
 
+static void propose_renewal(struct renewal *renewal)
+{
+	struct api_call *call = renewal->call;
+	struct kv_entry *entry = api_entry(call, KV_ENTRY_LEASE_RENEW);
+
+	entry->lease = renewal->lease;
+	replica_write(call->api->replica, entry, api_timeout(call), on_renewed, renewal);
+}
+
+/* Check a renewal's token again after a linearizable read, and propose the renewal. */
+static void on_caught_up(void *arg, enum replica_result result, const struct kv_reply *reply)
+{
+	struct renewal *renewal = arg;
+
+	(void)reply;
+	if (result != REPLICA_DONE) {
+		on_renewed(renewal, result, NULL);
+		return;
+	}
+	if (renewal->call != NULL)
+		renewal->denial = api_check_again(renewal->call);
+	if (renewal->call != NULL && renewal->denial == KV_OK)
+		propose_renewal(renewal);
+	else
+		on_renewed(renewal, REPLICA_UNKNOWN, NULL); /* no client is told this result */
+}
+
 /*
  * Authorize a renewal and propose it. It joins the stream's queue even if it needs no write, so
  * that the responses keep the order of the requests.
@@ -325,7 +352,6 @@ static void start_renewal(struct api_call *call, uint64_t lease)
 	struct api_renewals *renewals = call->renewals;
 	struct renewal *renewal = mem_alloc(sizeof(*renewal));
 	struct api *api = call->api;
-	struct kv_entry *entry;
 
 	*renewal = (struct renewal){ .call = call,
 				     .share = renewals->share,
@@ -343,13 +369,14 @@ static void start_renewal(struct api_call *call, uint64_t lease)
 		renewal->is_done = true;
 		return;
 	}
-	entry = api_entry(call, KV_ENTRY_LEASE_RENEW);
-	entry->lease = lease;
 	renewals->share->references++;
 	renewals->share->pending++;
 	api->pending_renewals++;
-	renewals->is_submitting = true; /* on_renewed may run before the write returns */
-	replica_write(api->replica, entry, api_timeout(call), on_renewed, renewal);
+	renewals->is_submitting = true; /* on_renewed may run before the replica returns */
+	if (call->has_verified_token && !api_may_trust_tokens(api))
+		replica_read(api->replica, api_timeout(call), on_caught_up, renewal);
+	else
+		propose_renewal(renewal);
 	renewals->is_submitting = false;
 }
 

@@ -9,6 +9,7 @@
 #include "base/limit.h"
 #include "core/kv/limit.h"
 #include "engine/paxosd/auth.h"
+#include "os/clock.h"
 
 #include "base/banned.h"
 
@@ -62,6 +63,44 @@ static void log_change(struct api_call *call, const struct kv_auth_change *chang
 	buf_release(&text);
 }
 
+static bool revokes_tokens(enum kv_auth_op op)
+{
+	return op == KV_AUTH_USER_PASSWORD || op == KV_AUTH_USER_DELETE ||
+	       op == KV_AUTH_ROTATE_KEY || op == KV_AUTH_ENABLE || op == KV_AUTH_DISABLE;
+}
+
+static void answer_revocation(void *arg)
+{
+	struct api_call *call = arg;
+
+	api_answer_header(call, call->answer, api_revision(call->api));
+}
+
+static void free_delay(struct api_call *call)
+{
+	loop_timer_free(call->delay);
+}
+
+/* Respond to a revocation once no other member can accept the revoked tokens; see auth.h. */
+static void on_revoked(void *arg, enum replica_result result, const struct kv_reply *reply)
+{
+	struct api_call *call = arg;
+	struct replica_status status;
+
+	if (api_has_failed(call, result, reply))
+		return;
+	replica_status(call->api->replica, &status);
+	if (status.members->count == 1) {
+		answer_revocation(call);
+		return;
+	}
+	api_log_outcome(call, "done"); /* even if the client disconnects during the delay */
+	call->delay = loop_timer_new(call->api->loop, answer_revocation, call);
+	call->on_end = free_delay;
+	/* The loop's time may date from before the commit. */
+	loop_timer_set(call->delay, clock_now_ms() + API_REVOCATION_MS);
+}
+
 void api_change_users(struct api_call *call, const ProtobufCMessageDescriptor *answer,
 		      struct kv_auth_change change)
 {
@@ -74,7 +113,11 @@ void api_change_users(struct api_call *call, const ProtobufCMessageDescriptor *a
 	}
 	log_change(call, &change);
 	entry->auth = change;
-	api_write_and_answer(call, answer);
+	call->answer = answer;
+	if (revokes_tokens(change.op))
+		api_write(call, on_revoked, call);
+	else
+		api_write_and_answer(call, answer);
 }
 
 /* Propose a change that carries a new key for signing tokens. */

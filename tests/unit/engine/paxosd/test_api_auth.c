@@ -12,10 +12,11 @@
 #include "codec/digest/hmac.h"
 #include "codec/hex.h"
 #include "codec/protocol/protobuf.h"
-#include "engine/paxosd/call.h"
+#include "engine/paxosd/auth.h"
 #include "os/clock.h"
 #include "unit/api_grpc_host.h"
 #include "unit/api_users.h"
+#include "unit/fake_clock.h"
 
 static void test_api_auth__a_token_grants_the_permissions_of_its_user(void **state)
 {
@@ -177,6 +178,13 @@ static void test_api_auth__a_wrong_time_in_the_log_does_not_affect_tokens(void *
 	close_api();
 }
 
+/* Let the member complete a read, so that the next request with a token does not wait for one. */
+static void confirm_state(void)
+{
+	(void)api_may_trust_tokens(api); /* starts the read */
+	assert_true(api_may_trust_tokens(api));
+}
+
 static void start_renewals(struct http_request *request, const char *token, const char *body)
 {
 	*request = request_of("POST", "/v3/lease/keepalive", body);
@@ -223,6 +231,7 @@ static void test_api_auth__renewals_are_limited_per_user_and_streams_take_turns(
 	open_with_users();
 	for (int i = 0; i < 300; i++)
 		buf_add_str(&body, "{\"ID\":1}");
+	confirm_state();
 	host.is_silent = true;
 	before = host.write_count;
 	for (size_t i = 0; i < 4; i++)
@@ -709,10 +718,109 @@ static void test_api_auth__disabling_authentication_restores_no_lost_permission(
 	(void)state;
 	for (size_t i = 0; i < 2; i++) {
 		open_with_users();
+		confirm_state();
 		host.overtaking[0] = (struct kv_auth_change){ .op = KV_AUTH_ROLE_DELETE,
 							      .role = SPAN_LITERAL("r") };
 		host.overtaking[1] = (struct kv_auth_change){ .op = KV_AUTH_DISABLE };
 		ask_as(user_token, paths[i], "{\"key\":\"YQ==\"}", 403, DENIED);
+		close_api();
+	}
+}
+
+/* Let another member acknowledge a new signing key, which this one has not applied yet. */
+static void revoke_elsewhere(void)
+{
+	host.overtaking[0] = (struct kv_auth_change){
+		.op = KV_AUTH_ROTATE_KEY, .secret = SPAN_LITERAL("0123456789abcdef0123456789abcdef")
+	};
+	fake_clock_advance_ms(API_REVOCATION_MS);
+}
+
+static void test_api_auth__a_lagging_member_refuses_a_revoked_token(void **state)
+{
+	char token[1024];
+
+	(void)state;
+	for (size_t row = 0; row < ARRAY_COUNT(rights); row++) {
+		const struct api_route *route = route_of(row);
+
+		if (route == NULL || route->right != API_FOR_USERS ||
+		    strstr(rights[row].body, "serializable") != NULL)
+			continue;
+		open_for_client((struct client){ .name = "root" }, token);
+		confirm_state();
+		revoke_elsewhere();
+		host.write_count = 0;
+		expect_row(row, (struct client){ .name = "root" }, token, false);
+		assert_int_equal(host.write_count, 0);
+		close_api();
+	}
+	open_with_users();
+	revoke_elsewhere();
+	ask_as(root_token, "/v3/maintenance/alarm",
+	       "{\"action\":\"ACTIVATE\",\"alarm\":\"NOSPACE\"}", 401, NO_TOKEN);
+	close_api();
+}
+
+static void test_api_auth__a_lagging_member_renews_no_lease_with_a_revoked_token(void **state)
+{
+	struct http_request request;
+
+	(void)state;
+	open_with_users();
+	host.queued_bytes = 64 << 20; /* pauses the stream after the first renewal */
+	start_renewals(&request, user_token, "{\"ID\":7}{\"ID\":7}");
+	revoke_elsewhere();
+	host.queued_bytes = host.write_count = 0;
+	request.on_drained(&request);
+	assert_non_null(strstr(host.said.data, "invalid auth token"));
+	assert_int_equal(host.write_count, 0);
+	close_api();
+}
+
+static void test_api_auth__a_write_waits_for_a_read_only_after_a_pause(void **state)
+{
+	struct http_request request = request_of("POST", "/v3/kv/put", "{\"key\":\"YQ==\"}");
+
+	(void)state;
+	open_with_users();
+	request.authorization = span_str(user_token);
+	send(&request);
+	host.is_silent = true; /* no further read completes */
+	for (size_t i = 0; i < 2; i++) {
+		fake_clock_advance_ms(API_TRUST_MS - 1);
+		host.write_count = 0;
+		send(&request);
+		assert_int_equal(host.write_count, i == 0 ? 1 : 0);
+		request.on_gone(&request);
+	}
+	close_api();
+}
+
+static void test_api_auth__a_revocation_is_acknowledged_once_all_members_enforce_it(void **state)
+{
+	static const char *const requests[][2] = {
+		{ "/v3/auth/user/changepw", "{\"name\":\"u\",\"password\":\"new\"}" },
+		{ "/v3/auth/user/delete", "{\"name\":\"u\"}" },
+		{ "/v3/auth/rotate-key", "" },
+		{ "/v3/auth/enable", "" },
+		{ "/v3/auth/disable", "" },
+	};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_COUNT(requests); i++) {
+		struct http_request request = request_of("POST", requests[i][0], requests[i][1]);
+
+		open_with_users();
+		host.members.count = 2;
+		host.now_ms = clock_now_ms();
+		host.ok_count = 0;
+		request.authorization = span_str(root_token);
+		send(&request);
+		host_pass(API_TRUST_MS);
+		assert_int_equal(host.ok_count, 0);
+		host_pass(API_REVOCATION_MS - API_TRUST_MS);
+		assert_int_equal(host.ok_count, 1);
 		close_api();
 	}
 }
@@ -765,6 +873,7 @@ static void test_api_auth__a_refusal_is_logged_even_if_its_client_disconnects(vo
 
 	(void)state;
 	open_with_users();
+	confirm_state();
 	host.is_silent = true;
 	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		struct http_request request =
