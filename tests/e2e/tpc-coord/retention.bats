@@ -109,6 +109,19 @@ assert_orphan()
 	assert_no_output ls state
 }
 
+@test "tpc-coord: an aborted attempt does not answer for a later commit that has expired" {
+	printf 'one exec:false\n\tx\n' >failing
+	start_serve --log log # occupies log 0, so that the first attempt uses log 1
+	run -1 tpc-coord run --log log --id paid failing
+	stop_serve
+	unset server
+	days_later 29 run -1 tpc-coord outcome --log log paid
+	tpc-coord run --log log --id paid plan
+	compact_log
+	days_later 31 compact_log
+	days_later 31 run -66 tpc-coord outcome --log log paid
+}
+
 @test "tpc-coord: an archive file does not expire because it cannot be read" {
 	compile_preload during_read
 	compile_preload fixed_clock

@@ -127,6 +127,7 @@ enum branch_verdict decision_log_verdict(const struct decision_log *l, const str
 /*
  * Find the latest transaction with this gid, in the table or, if it was named, in the archive. *out
  * is NULL if there is none, and is valid until the next write or the next search for another gid.
+ * A transaction that has released the name is ignored once its retention period is over.
  * Return 0, -EBADMSG if the archive is damaged and may contain the name, or the error of a read.
  */
 int decision_log_find(struct decision_log *l, struct span gid, const struct txn_entry **out,
