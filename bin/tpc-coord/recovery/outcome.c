@@ -29,12 +29,21 @@ static const struct opt options[] = {
 	{ .name = NULL },
 };
 
+static enum exit_code report_last_attempt(const struct outcome_config *c, const char *gid,
+					  const struct txn_entry *t, struct out *out)
+{
+	if (t->is_released)
+		log_warning("%s: the last attempt was rolled back, and the name is free", gid);
+	return report_logged(t, c->is_json, out);
+}
+
 /* `logged` is the log's entry for the name, or NULL. It may outlive the record in the store. */
 static enum exit_code report_from_store(const struct outcome_config *c, const char *url,
 					const char *gid, const struct txn_entry *logged,
 					struct out *out)
 {
-	bool is_committed = logged != NULL && logged->last == TXN_RECORD_COMMIT;
+	bool log_has_outcome =
+		logged != NULL && (logged->is_ended || logged->last == TXN_RECORD_COMMIT);
 	bool may_have_expired =
 		logged != NULL && txn_entry_may_have_expired(logged, clock_wall_ms());
 	struct stored_transaction *t;
@@ -45,8 +54,8 @@ static enum exit_code report_from_store(const struct outcome_config *c, const ch
 		code = store_view_find(&view, gid, &t);
 	if (code == EXIT_YES)
 		code = store_query_report(span_str(gid), &t->record, c->is_json, out);
-	else if (code == EXIT_NO_INPUT && is_committed)
-		code = report_logged(logged, c->is_json, out);
+	else if (code == EXIT_NO_INPUT && log_has_outcome)
+		code = report_last_attempt(c, gid, logged, out);
 	else if (code == EXIT_NO_INPUT && may_have_expired)
 		code = report_expired(logged, c->is_json, out);
 	else if (code == EXIT_NO_INPUT)
@@ -64,10 +73,8 @@ static enum exit_code report_entry(const struct outcome_config *c, const struct 
 	enum exit_code code;
 	char *url;
 
-	if (t->description.store.len == 0 && t->is_released)
-		log_warning("%s: the last attempt was rolled back, and the name is free", gid);
 	if (t->description.store.len == 0 || t->is_mixed || txn_entry_is_outcome_unknown(t))
-		return report_logged(t, c->is_json, out);
+		return report_last_attempt(c, gid, t, out);
 	url = mem_copy(t->description.store.data, t->description.store.len);
 	code = report_from_store(c, url, gid, t, out);
 	mem_free(url);

@@ -232,6 +232,31 @@ has_no_unfinished()
 	has 998 1002
 }
 
+@test "tpc-coord --store: an aborted attempt in the log does not hide another host's commit" {
+	printf '%s\n\tselect 1 / 0\n' "ledger $pg_address" >failing
+	on log run --id paid failing
+	assert_status 1
+	run_tool tpc-coord outcome --log log paid
+	assert_status 1
+	assert_stderr_has 'the name is free'
+	on other run --id paid plan
+	assert_status 0
+	run_tool tpc-coord outcome --log log paid
+	assert_status 0
+	assert_output_is $'paid\tcommitted\t-'
+}
+
+@test "tpc-coord --store: a commit without PostgreSQL can be repeated in its namespace" {
+	redis_start
+	store_url="$STORE?namespace=shop"
+	sed -i 1,2d plan
+	for _ in 1 2; do
+		on log run --id paid plan
+		assert_status 0
+	done
+	has 1000 1001
+}
+
 @test "tpc-coord --store: the outcome of a name is not guessed while the store is down" {
 	on A run --id invoice plan
 	stop_store "$store_pid"

@@ -126,8 +126,11 @@ static void write_body(struct wire_writer *w, const struct txn_entry *t)
 		reduce_participant(&d.parts[i], is_auditable, tags[i]);
 		has_evidence = has_evidence || d.parts[i].evidence.len > 0;
 	}
-	/* Only an audit needs the URL of the store, and an overlong URL is not kept. */
-	if (!has_evidence || d.store.len > STORE_BYTES)
+	/*
+	 * A lookup of the name needs the URL of the store, where another host may have used the
+	 * name since, and so does an audit. An overlong URL is not kept.
+	 */
+	if (!(d.is_named || has_evidence) || d.store.len > STORE_BYTES)
 		d.store = span_str("");
 	txn_description_write(&description_writer, &d);
 	txn_entry_copy_end(t, &end_writer);

@@ -35,7 +35,8 @@ void archive_release(struct archive *a);
 /*
  * Add a transaction that has ended as it was decided. It stays in memory until archive_flush.
  * Of its participants only the names are kept, and for a committed PostgreSQL branch also the
- * server, the evidence, the tag of the address (see timelines.h), and the URL of the store.
+ * server, the evidence, and the tag of the address (see timelines.h). The URL of the store is kept
+ * if there is such a branch, or if the transaction is named.
  */
 void archive_add(struct archive *a, const struct txn_entry *t);
 
