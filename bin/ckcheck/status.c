@@ -230,8 +230,7 @@ static bool is_output_in_use(const struct status_config *c, const char *manifest
 
 	sidecars_add_manifest(&own, manifest);
 	sidecars_add_state(&own, c->state != NULL ? c->state : usual_state);
-	if (c->check.hmac != NULL)
-		sidecars_add(&own, c->check.hmac);
+	sidecars_add_key(&own, c->check.hmac);
 	is_used = sidecars_has_name(&own, c->output) ||
 		  is_file_in(c->output, recovery, RECOVERY_MANIFEST_COPY) ||
 		  is_file_in(c->output, recovery, RECOVERY_STATE_COPY);

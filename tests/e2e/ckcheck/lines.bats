@@ -266,3 +266,16 @@ make_collision()
 	[ -p fifo.state ]
 	[ -L link.state ]
 }
+
+# HMAC replaces a key of more than 64 bytes with its SHA-256, so that checksum can forge an HMAC.
+@test "ckcheck --hmac: the manifest does not list its own key" {
+	mkdir p
+	echo a >p/a
+	(umask 077 && printf '%0100d' 7 >p/key)
+	run -0 --separate-stderr ckcheck sum -r --hmac p/key -o S p
+	assert_stderr_has 'p/key: skipped: it is the key file'
+	ckcheck sum --hmac p/key -o T p/a p/key
+	ckcheck update --hmac p/key U p
+	run -1 grep p/key S T U
+	ckcheck audit --hmac p/key U p
+}

@@ -270,6 +270,7 @@ enum exit_code audit_tree(const struct verify_config *config, struct opt_operand
 	map_init(&a.listed, 0);
 	move_detect_init(&a.moves);
 	sidecars_add_manifest(&a.sidecars, operands.items[0]);
+	sidecars_add_key(&a.sidecars, a.config->hmac);
 	label = download_label(operands.items[0]);
 	a.code = verify_with_listener(a.config, manifest, out, &listener);
 	/*

@@ -43,6 +43,12 @@ void sidecars_add(struct sidecars *sidecars, const char *path)
 		add(sidecars, &st);
 }
 
+void sidecars_add_key(struct sidecars *sidecars, const char *path)
+{
+	if (path != NULL && strcmp(path, "-") != 0)
+		sidecars_add(sidecars, path);
+}
+
 void sidecars_add_fd(struct sidecars *sidecars, int fd)
 {
 	struct stat st;
