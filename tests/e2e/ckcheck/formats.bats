@@ -405,3 +405,16 @@ corrupt()
 		assert_output_is $'FAILED\tb\nOK\ta'
 	done
 }
+
+@test "ckcheck: a comment with the wrong terminator hides no checksum lines" {
+	echo a >a
+	echo b >b
+	{ echo '# header' && sha256sum -z a b; } >ZERO
+	# A block of zeros starts in a comment, after the terminator has been detected.
+	{ yes '#' | head -n 1000000 && printf '#\0\0' && sha256sum a b; } >HOLE
+	echo damage >>a
+	for manifest in ZERO HOLE; do
+		run -65 --separate-stderr ckcheck check $manifest
+		assert_stderr_has 'a comment contains a newline or a NUL'
+	done
+}
