@@ -75,13 +75,17 @@ static bool parse_entry(struct span line, struct manifest_entry *e)
 	return e->name.len > 0;
 }
 
-/* Return whether a line starts with "HEX" or "ALG:HEX", and is not an entry of a Release file. */
+/* Return whether a line starts with "HEX", "ALG:HEX" or "ALG (", and is no Release entry. */
 static bool is_other_entry(struct span line)
 {
 	const struct span field = field_of(line);
+	const size_t open_paren = span_find(line, '(');
 	struct span rest = line, digits;
 	struct manifest_entry entry;
 
+	if (open_paren < line.len &&
+	    manifest_alg_of_tag(span_trim(span_of(line.data, open_paren))) != 0)
+		return true;
 	if (parse_entry(line, &entry) || !span_word(&rest, &digits))
 		return false;
 	if (manifest_alg_of_tag(field) != 0)

@@ -398,8 +398,8 @@ corrupt()
 	echo b >b
 	line=$(sha256sum b)
 	echo damage >>b
-	for prefix in ' ' sha256:; do
-		printf '%s\n' 'Version: 1' "$prefix$line" "$(sha256sum a)" >S
+	for entry in " $line" "sha256:$line" " SHA256 (b) = ${line%% *}"; do
+		printf '%s\n' 'Version: 1' "$entry" "$(sha256sum a)" >S
 		run_tool ckcheck check S
 		assert_status 1
 		assert_output_is $'FAILED\tb\nOK\ta'
