@@ -395,3 +395,21 @@ flip()
 	assert_no_output ls -A new
 	paxosctl restore backup new/data
 }
+
+@test "paxosctl restore: a client that outlives the restore sends its next write only once" {
+	local job
+
+	start_joined --new --data old -l "127.0.0.1:$(free_port)"
+	mkfifo go
+	# With several URLs, the client remembers the cluster ID, which the restore changes.
+	once -s "$HOLDFAST_STORE,$HOLDFAST_STORE" --lost-after 1h job -- \
+		sh -c 'echo >began; read -r _ <go' 3>&- 4>&- &
+	job=$!
+	echo "$job" >>pids
+	wait_until 60 test -e began
+	finish
+	paxosctl restore old new
+	start_joined --data new -l "${HOLDFAST_STORE#http://}"
+	echo >go
+	wait "$job" # a second copy of the write would find that the claim has ended
+}
