@@ -221,19 +221,24 @@ end_tokens()
 @test "watch: notices that the store's revision has gone back" {
 	local watcher first status=0
 
-	start_one
-	paxosctl put other 1
-	first=$(paxosctl put color red)
-	paxosctl watch --now color >current 3>&- 4>&- &
+	needs_program etcd
+	start_store etcd
+	echo "$store_pid" >>pids
+	export HOLDFAST_STORE=$store_url
+	paxosctl put -t 1m other 1
+	first=$(paxosctl put -t 1m color red)
+	paxosctl watch -t 1m --now color >current 3>&- 4>&- &
 	echo "$!" >>pids
-	paxosctl watch --from-rev "$first" color >seen 2>errors 3>&- 4>&- &
+	paxosctl watch -t 1m --from-rev "$first" color >seen 2>errors 3>&- 4>&- &
 	watcher=$!
-	wait_until 60 watches "$HOLDFAST_STORE" 2
 	wait_until 60 test -s seen
-	# Like a restore of etcd, a new store starts at a lower revision.
-	stop_member one
-	rm -r one.paxosd
-	launch one 1 --new
+	wait_until 60 test -s current
+	paxosctl put -t 1m color green # this change arrives through the stream
+	wait_until 60 grep -q green current
+	# As after a restore, etcd starts at a lower revision, but with the same cluster ID.
+	rm -r "$(tr '\0' '\n' <"/proc/$store_pid/cmdline" | grep '/data$')"
+	restart_store
+	echo "$store_pid" >>pids
 	paxosctl put -t 1m color blue
 	wait_until 60 grep -q blue current
 	wait "$watcher" || status=$?
@@ -272,4 +277,25 @@ has_more_logins_than()
 	paxosctl put -t 1m color blue
 	wait "$watcher" || fail "$(cat errors)"
 	assert_equal "$(cut -f 4 seen | paste -s)" $'red\tblue'
+}
+
+@test "watch: notices a new cluster that has already passed the old revision" {
+	local watcher
+
+	start_one
+	paxosctl put color red
+	paxosctl watch --now color >current 3>&- 4>&- &
+	watcher=$!
+	echo "$watcher" >>pids
+	wait_until 60 watches "$HOLDFAST_STORE" 1
+	paxosctl put color yellow
+	wait_until 60 grep -q yellow current
+	kill -STOP "$watcher"
+	stop_member one
+	rm -r one.paxosd
+	launch one 1 --new
+	paxosctl put -t 1m color blue
+	seq 5 | xargs -n 1 paxosctl put -t 1m other
+	kill -CONT "$watcher"
+	wait_until 60 grep -q blue current
 }
