@@ -299,3 +299,12 @@ has_more_logins_than()
 	kill -CONT "$watcher"
 	wait_until 60 grep -q blue current
 }
+
+# shellcheck disable=SC2016
+@test "watch: --now survives a compaction while it reports the existing keys" {
+	start_one
+	seq -f 'put k/%02g 1' 15 | paxosctl txn -t 1m # more than the first page
+	paxosctl watch -t 1m --now -p k/ --count 15 --exec 'echo "$PAXOSCTL_KEY"
+		paxosctl compact -t 1m "$(paxosctl put -t 1m other 1)" >/dev/null' >seen
+	assert_equal "$(cat seen)" "$(seq -f 'k/%02g' 15)"
+}

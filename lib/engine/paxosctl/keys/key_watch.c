@@ -146,7 +146,7 @@ static enum store_result resynchronize(struct watch_context *w, enum exit_code *
 	struct kv_reply reply;
 
 	kv_reply_init(&reply);
-	while (result == STORE_DONE && *code == EXIT_YES && !pages.is_over) {
+	while (result == STORE_DONE && *code == EXIT_YES && !pages.is_over && w->changes_left > 0) {
 		result = pages_next(&pages, w->store, &reply, err);
 		if (revision == 0) /* all pages are read at the revision of the first */
 			revision = reply.revision;
@@ -229,7 +229,8 @@ static enum exit_code watch(struct watch_context *w)
 		 */
 		store_wake_on(w->store, -1);
 		result = starts_now ? resynchronize(w, &code, &err) : STORE_DONE;
-		has_read_keys = has_read_keys || result == STORE_DONE;
+		/* Slow commands can outlast the revision at which the keys are being read. */
+		has_read_keys = has_read_keys || result == STORE_DONE || w->reported.count > 0;
 		if (w->config->needs_reader)
 			store_wake_on(w->store, out_pipe(w->config->out));
 		if (result == STORE_DONE && code == EXIT_YES && w->changes_left > 0)
@@ -237,7 +238,7 @@ static enum exit_code watch(struct watch_context *w)
 		if (result == STORE_DONE)
 			break; /* the watch has ended, for the reason in code */
 		if (!starts_now || !has_read_keys)
-			break; /* only --now resumes, and only if the keys have been read once */
+			break; /* only --now resumes, and only if a read has succeeded */
 		if (result != STORE_REFUSED && result != STORE_UNAVAILABLE)
 			break; /* resynchronizing would not help */
 		if (code == EXIT_YES)
