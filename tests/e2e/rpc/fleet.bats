@@ -305,8 +305,16 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	rm runs
 	status=0
 	rpc fleet --jobs 1 hosts work >/dev/full || status=$?
-	assert_status 74
+	assert_status 123
 	assert_runs a
+}
+
+@test "rpc fleet: lost output gives status 74, unless an outcome is unknown" {
+	start_hosts a
+	echo 'echo text' >a.sh
+	run -74 sh -c 'rpc fleet hosts work >/dev/full'
+	echo '# unix:b # unknown' >>hosts
+	run -120 sh -c 'rpc fleet hosts work >/dev/full'
 }
 
 @test "rpc fleet: --output-dir has the exact bytes, under safe names" {
