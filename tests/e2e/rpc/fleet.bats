@@ -256,6 +256,31 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	assert_runs 'a b'
 }
 
+@test "rpc fleet: after a hangup, the retry file has the outcome of each host" {
+	start_hosts 'a b c'
+	hold b
+	env --default-signal=HUP rpc fleet --jobs 1 --retry-file retry hosts work >out 2>err 3>&- &
+	fleet=$!
+	wait_until 60 grep -q b runs
+	kill -HUP "$fleet"
+	wait_for_fleet
+	assert_status 120
+	assert_stderr_has '3 hosts: 1 succeeded, 1 unknown, 1 not-started'
+	assert_equal "$(grep -v '^#' retry)" 'unix:c # not-started'
+}
+
+@test "rpc fleet: a hangup is ignored under nohup" {
+	start_hosts 'a b'
+	hold a
+	nohup rpc fleet --jobs 1 hosts work >out 2>err 3>&- &
+	fleet=$!
+	wait_until 60 grep -q a runs
+	kill -HUP "$fleet"
+	release a
+	wait_for_fleet
+	assert_status 0
+}
+
 @test "rpc fleet: Ctrl-C waits for running hosts, and a second one leaves them unknown" {
 	start_hosts 'a b c'
 	hold a

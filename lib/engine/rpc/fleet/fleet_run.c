@@ -20,7 +20,9 @@
 #include "base/num.h"
 #include "collections/map.h"
 #include "engine/rpc/client/call_binding.h"
+#include "os/cancel.h"
 #include "os/log.h"
+#include "process/child_run.h"
 
 #include "base/banned.h"
 
@@ -422,7 +424,18 @@ static void on_interrupt(void *arg)
 
 static void on_terminate(void *arg)
 {
-	abandon_all(arg, SIGTERM);
+	abandon_all(arg, cancel_signal());
+}
+
+/* Catch every termination signal, so that the run always ends with a report on each host. */
+static void catch_signals(struct run *r)
+{
+	sigset_t signals = child_termination_signals(); /* without SIGHUP under nohup */
+
+	loop_cancel_signal(r->config->loop, SIGINT, on_interrupt, r);
+	for (int number = 1; number < NSIG; number++)
+		if (number != SIGINT && sigismember(&signals, number) == 1)
+			loop_cancel_signal(r->config->loop, number, on_terminate, r);
 }
 
 /* Prepare the task of a host, and choose the phase in which the host is called first. */
@@ -456,8 +469,7 @@ struct fleet_run_result fleet_run(const struct fleet_run_config *config)
 	r.progress_timer = loop_timer_new(config->loop, show_progress, &r);
 	if (config->shows_progress)
 		loop_timer_set(r.progress_timer, loop_now_ms(config->loop) + PROGRESS_DELAY_MS);
-	loop_cancel_signal(config->loop, SIGINT, on_interrupt, &r);
-	loop_cancel_signal(config->loop, SIGTERM, on_terminate, &r);
+	catch_signals(&r);
 	schedule_advance(&r);
 	(void)loop_run(config->loop);
 	log_progress_end();

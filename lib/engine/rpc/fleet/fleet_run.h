@@ -46,14 +46,14 @@ enum fleet_stop {
 struct fleet_run_result {
 	enum fleet_stop stop;
 	enum exit_code binding_code; /* the failure of call_binding_bind, or EXIT_YES */
-	int signal_number; /* the first SIGINT or SIGTERM, or 0 */
+	int signal_number; /* the first termination signal, or 0 */
 };
 
 /*
  * Run the loop until every host has an outcome, and pass all events to config->output.
  *
  * After SIGINT, no more hosts are started, and the running ones are awaited. A second SIGINT, or
- * SIGTERM, abandons them with the state FLEET_UNKNOWN.
+ * another termination signal, abandons them with the state FLEET_UNKNOWN.
  */
 struct fleet_run_result fleet_run(const struct fleet_run_config *config);
 
