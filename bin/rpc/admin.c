@@ -104,12 +104,12 @@ static enum exit_code call_builtin(const struct admin_config *c, const char *add
 
 /* --- list and stat, whose responses are tab-separated records. */
 
-/* Write the field as a number if it parses as one, otherwise as text. */
+/* Write the field as a number if it parses as one. The name of a method is always text. */
 static void write_field(struct row *row, bool is_json, const char *name, struct span text)
 {
 	uint64_t number;
 
-	if (num_parse(text, 0, UINT64_MAX, &number) < 0)
+	if (strcmp(name, "method") == 0 || num_parse(text, 0, UINT64_MAX, &number) < 0)
 		row_optional(row, name, text);
 	else if (is_json && strcmp(name, "timeout_ms") == 0)
 		row_nonzero(row, name, number);
