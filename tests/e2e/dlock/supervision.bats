@@ -204,6 +204,18 @@ signal_guard()
 	wait_until 60 grep -q "the lock was lost" log
 }
 
+@test "dlock: an inherited child that keeps creating orphans does not delay the exit" {
+	cat >./command <<-'END'
+		read -r _ _ _ guard _ </proc/$PPID/stat
+		kill -KILL "$guard" $PPID
+	END
+	cat >sidecar <<-'END'
+		while [ -e sidecar ] && [ ! -e ended ]; do (: &); done
+	END
+	run -121 timeout --foreground -s KILL 30 bash -c 'sh sidecar >/dev/null 2>&1 &
+		exec dlock job -- sh command' 3>&-
+}
+
 @test "dlock: a signal ends the wait for a background process that is stopped" {
 	dlock job -- sh -c 'bash await never & kill -STOP $!' 2>err 3>&- &
 	local tool=$!
