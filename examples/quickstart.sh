@@ -148,7 +148,7 @@ prepare() {
 		head -z -n "$max_files")
 	total=${#files[@]}
 	[ "$total" != 0 ] || fail "$tree: no readable file between 1 byte and 255 KiB" 66
-	mkdir -p "${nodes[@]/#/$work/}" "$work/node1/data"
+	mkdir -p "${nodes[@]/#/"$work"/}" "$work/node1/data"
 	cp --parents --no-preserve=mode -t "$work/node1/data" "${files[@]}"
 	cd "$work"
 	(cd node1 && sha256sum "${files[@]/#./data}") >originals
