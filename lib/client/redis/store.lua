@@ -906,8 +906,17 @@ local function info_field(name)
 	return colon and info:match('^[^\r]*', colon + 1)
 end
 
+-- After CONFIG SET appendonly yes, the file exists only once a rewrite has succeeded. Redis keeps
+-- retrying a rewrite that fails, and meanwhile acknowledges writes that even a clean restart loses.
+local function has_failed_to_create_aof()
+	local is_retrying = info_field('aof_rewrite_scheduled') == '1' or
+		info_field('aof_rewrite_in_progress') == '1'
+	return is_retrying and info_field('aof_last_bgrewrite_status') == 'err' and
+		info_field('aof_base_size') == '0'
+end
+
 local function has_aof()
-	return info_field('aof_enabled') == '1'
+	return info_field('aof_enabled') == '1' and not has_failed_to_create_aof()
 end
 
 -- The volatile policies evict only keys with a Redis TTL, which the store never sets.
@@ -955,7 +964,10 @@ local function dangers()
 		append(reasons, 'the server may evict keys (maxmemory-policy is ' ..
 			info_field('maxmemory_policy') .. ')')
 	end
-	if not has_aof() then
+	if has_failed_to_create_aof() then
+		append(reasons, 'the server has failed to create its append-only file, ' ..
+			'so it forgets writes when it restarts')
+	elseif not has_aof() then
 		append(reasons, 'the server forgets writes when it restarts (appendonly is no)')
 	end
 	return reasons
@@ -981,6 +993,10 @@ local function check_server()
 		refuse('unsafe', dangers()[1],
 			'use a server that is not a cache, because without eviction this one ' ..
 			'would refuse the writes of all its applications when full')
+	elseif has_failed_to_create_aof() then
+		refuse('unsafe', dangers()[1],
+			'do not restart the server, which would erase its data: ' ..
+			'remove the cause that its log shows, and run BGREWRITEAOF')
 	elseif not has_aof() then
 		refuse('unsafe', dangers()[1],
 			'on the running server, run CONFIG SET appendonly yes, ' ..

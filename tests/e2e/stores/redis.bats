@@ -115,6 +115,21 @@ prepare_tls()
 	assert_fails 66 'password_file: no such file' 'redis://127.0.0.1:1?password_file=hunter2'
 }
 
+@test "a server that has failed to create its append-only file is refused until it succeeds" {
+	redis_start 'appendonly no' 'rdb-key-save-delay 600000000'
+	redis_cli primary set application data
+	redis_cli primary config set appendonly yes
+	persistence_has() { redis_cli primary info persistence | grep "$1"; }
+	# The OOM killer ends the process that writes the file.
+	kill -9 "$(pgrep -P "$(redis_pid primary)")"
+	wait_until 60 persistence_has aof_last_bgrewrite_status:err
+	assert_fails 69 'has failed to create its append-only file' "$STORE"
+	redis_cli primary config set rdb-key-save-delay 0 appendonly no
+	redis_cli primary config set appendonly yes
+	wait_until 60 persistence_has aof_last_bgrewrite_status:ok
+	assert_next 1 "$STORE"
+}
+
 # --- Passwords and ACL users.
 
 @test "the password comes from the URL, a file or REDISCLI_AUTH" {
