@@ -15,6 +15,7 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/array.h"
 #include "base/assert.h"
@@ -83,6 +84,59 @@ static enum database_outcome await_success(struct redis_driver *d, const struct 
 	if (outcome == DATABASE_ANSWERED && d->reply.type == RESP_ERROR)
 		return redis_error_explain(d->reply.text.data, DATABASE_UNUSABLE, err);
 	return outcome;
+}
+
+/* --- Password files. */
+
+/*
+ * Set login->password from login->password_file, if that is set. `parameter` is the name of the
+ * URL's parameter, for the error message.
+ */
+static int read_password_file(struct redis_login *login, const char *parameter, struct err *err)
+{
+	struct buf password = BUF_INIT(LIMIT_KEY_FILE_BYTES);
+	int r;
+
+	if (login->password_file == NULL)
+		return 0;
+	r = key_file_check_exists(login->password_file, err);
+	if (r == 0)
+		r = key_file_read(login->password_file, 0, &password, err);
+	if (r == 0 && (password.size == 0 || memchr(password.data, '\0', password.size) != NULL))
+		r = err_set(err, -EBADMSG, "%s: empty, or not a text file", login->password_file);
+	if (r == 0)
+		login->password = mem_copy(password.data, password.size);
+	buf_release(&password);
+	return r < 0 ? err_wrap(err, r, "cannot read %s", parameter) : 0;
+}
+
+/*
+ * Read a password file again, and return whether the password has changed. Standard input and pipes
+ * can be read only once.
+ */
+static bool reload_password(struct redis_login *login)
+{
+	struct redis_login current = { .password_file = login->password_file };
+	struct stat st;
+	bool has_changed;
+
+	if (login->password_file == NULL || strcmp(login->password_file, "-") == 0)
+		return false;
+	if (stat(login->password_file, &st) < 0 || !S_ISREG(st.st_mode))
+		return false;
+	if (read_password_file(&current, "the password", NULL) < 0)
+		return false;
+	has_changed = strcmp(current.password, login->password) != 0;
+	mem_free(login->password);
+	login->password = current.password;
+	return has_changed;
+}
+
+static bool reload_passwords(struct redis_url *url)
+{
+	bool has_changed = reload_password(&url->login);
+
+	return reload_password(&url->sentinel_login) || has_changed;
 }
 
 /* --- Connecting. */
@@ -336,6 +390,9 @@ static enum database_outcome call_server(struct database_driver *base,
 		return outcome;
 	}
 	disconnect(base, is_inherited);
+	/* A denied request has not run, so it can be retried if a password has been rotated. */
+	if (outcome == DATABASE_DENIED && reload_passwords(&d->url))
+		outcome = DATABASE_BUSY;
 	if (d->url.sentinel != NULL && d->server.text[0] != '\0')
 		(void)err_wrap(err, 0, "primary %s", d->server.text);
 	return outcome;
@@ -366,28 +423,6 @@ static const struct database_driver_ops operations = { .call = call_server,
 						       .disconnect = disconnect,
 						       .end = end,
 						       .product = "Redis" };
-
-/*
- * Set login->password from login->password_file, if that is set. `parameter` is the name of the
- * URL's parameter, for the error message.
- */
-static int read_password_file(struct redis_login *login, const char *parameter, struct err *err)
-{
-	struct buf password = BUF_INIT(LIMIT_KEY_FILE_BYTES);
-	int r;
-
-	if (login->password_file == NULL)
-		return 0;
-	r = key_file_check_exists(login->password_file, err);
-	if (r == 0)
-		r = key_file_read(login->password_file, 0, &password, err);
-	if (r == 0 && (password.size == 0 || memchr(password.data, '\0', password.size) != NULL))
-		r = err_set(err, -EBADMSG, "%s: empty, or not a text file", login->password_file);
-	if (r == 0)
-		login->password = mem_copy(password.data, password.size);
-	buf_release(&password);
-	return r < 0 ? err_wrap(err, r, "cannot read %s", parameter) : 0;
-}
 
 /*
  * Read the URL's password files. If the server's login still has no password, use `fallback`, which

@@ -143,6 +143,21 @@ prepare_tls()
 	assert_fails 77 'world-readable' "$STORE?password_file=password"
 }
 
+@test "a running client reads a rotated password from its file" {
+	redis_start 'user app on >old-hunter2 ~* +@all'
+	write_password password old-hunter2
+	url="redis://app@${STORE#redis://}?password_file=password"
+	paxosctl watch -t 60s -s "$url" key >events 2>&1 3>&- 4>&- &
+	is_seen() { paxosctl put -t 60s -s "$STORE" key "$1" && grep "$1" events; }
+	wait_until 60 is_seen before
+	redis_cli primary acl setuser app '>new-hunter2'
+	write_password new new-hunter2
+	mv new password
+	redis_cli primary acl setuser app '<old-hunter2'
+	redis_cli primary client kill user app
+	wait_until 60 is_seen rotated
+}
+
 @test "a missing or wrong password is reported" {
 	redis_start 'requirepass hunter2'
 	assert_fails 77 'hint: set REDISCLI_AUTH' "$STORE"
