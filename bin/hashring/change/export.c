@@ -326,6 +326,7 @@ static int check_node(enum ring_layout layout, const struct ring_node *n, struct
 static bool can_hash_key(const struct export_config *c, const struct ring_spec *s)
 {
 	struct balance given = { .method = BALANCE_KEY };
+	const char *problem;
 
 	if (c->key == NULL)
 		return true; /* the option was not specified */
@@ -336,16 +337,15 @@ static bool can_hash_key(const struct export_config *c, const struct ring_spec *
 	 * BALANCE_KEY, the default of a ring, unless the method is source or uri.
 	 */
 	(void)balance_parse(span_str(c->key), &given);
+	problem = haproxy_balance_validate(span_str(c->key));
 	if (!ring_is_haproxy(s->layout))
 		log_error("--hash-key: not supported by layout %s", ring_layout_names[s->layout]);
 	else if (!haproxy_is_hashing(span_str(c->key)))
 		log_error("--hash-key %s: haproxy needs a hashing balance method, such as "
 			  "'url_param id'",
 			  c->key);
-	else if (haproxy_hashes_binary(span_str(c->key)))
-		log_error("--hash-key %s: haproxy hashes this value in binary form, so it would "
-			  "place keys differently from this ring",
-			  c->key);
+	else if (problem != NULL)
+		log_error("--hash-key %s: %s", c->key, problem);
 	else if (!balance_equal(&given, &s->balance))
 		log_error_hint(LOG_TEXT("--hash-key %s: haproxy would place keys differently from "
 					"this ring",

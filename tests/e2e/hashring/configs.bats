@@ -143,10 +143,11 @@ ring_of() {
 	run -65 hashring import --from nginx <<<'upstream u { hash $binary_remote_addr; server a; }'
 }
 
-@test "hashring import and export: an address or number that haproxy hashes as binary is refused" {
+@test "hashring import and export: a value that haproxy may hash as binary is refused" {
 	ring_of haproxy 'a:1 id=1'
 	for expression in src 'src,ipmask(24)' 'req.hdr_ip(x-forwarded-for,-1)' 'urlp_val(id)' \
-		src_port 'path,crc32(1)'; do
+		src_port 'path,crc32(1)' 'urlp(id),mul(2)' 'var(txn.id)' 'src,set-var(txn.a)' \
+		'src,bytes(0,3)' 'path,sha1' lua.key ''; do
 		printf 'backend b\nmode http\nbalance hash %s\nserver a a:1\n' "$expression" >conf
 		run -65 hashring import --from haproxy conf
 		assert_output_has 'in binary form'
@@ -154,9 +155,11 @@ ring_of() {
 		assert_output_has 'in binary form'
 	done
 	for method in 'hash src,concat()' 'hash req.hdr(client_ip)' 'hash path,regsub(x,src)' \
-		'url_param src'; do
+		'hash var(txn.id),concat()' 'url_param src'; do
 		hashring export --hash-key "$method" ring | hashring import --from haproxy
 	done
+	run -64 hashring export --hash-key 'hdr(host) use_domain_only' ring
+	run -64 hashring export --hash-key 'uri len x' ring
 }
 
 @test "hashring import: haproxy lines that change the key or override the hash are reported" {

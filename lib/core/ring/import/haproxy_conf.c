@@ -26,11 +26,17 @@
 	"backend balance default-server defaults frontend hash-balance-factor hash-type listen " \
 	"mode server server-template use-server"
 #define HASHING_METHODS "hash hdr rdp-cookie source uri url_param"
-/* Common sample fetches and converters whose result is an address or an integer. */
-#define BINARY_SAMPLES \
-	"add base32 base32+src cook_val crc32 crc32c div djb2 dst dst_port fc_dst fc_src hdr_ip " \
-	"hdr_val ipmask mod req.cook_val req.hdr_ip req.hdr_val sdbm src src_port url32 " \
-	"url32+src url_ip url_port urlp_val wt6 xxh3 xxh32 xxh64"
+/*
+ * Sample fetches and converters that always yield text. haproxy hashes the bytes of a value, so a
+ * key predicts the server only if the value is text. Any term that is missing here is refused.
+ */
+#define TEXT_SAMPLES \
+	"base base64 baseq capture.req.hdr capture.req.uri concat cook cookie fc_pp_authority " \
+	"fc_pp_unique_id field hdr hex host_only http_auth_bearer http_auth_user lower ltrim " \
+	"map map_beg map_dir map_dom map_end map_reg map_str map_sub mqtt_field_value path " \
+	"pathq query rdp_cookie regsub req.body_param req.cook req.fhdr req.hdr req.rdp_cookie " \
+	"req.ssl_sni req_ssl_sni rtrim ssl_c_s_dn ssl_fc_sni upper url url_dec url_enc " \
+	"url_param urlp word"
 
 enum {
 	LIMIT_TRACK_DEPTH = 16
@@ -321,26 +327,38 @@ bool haproxy_is_hashing(struct span balance)
 static struct span last_term(struct span expression)
 {
 	size_t start = 0;
-	int depth = 0;
+	bool is_in_arguments = false; /* parentheses do not nest */
 
 	for (size_t i = 0; i < expression.len; i++) {
 		if (expression.data[i] == '(')
-			depth++;
+			is_in_arguments = true;
 		else if (expression.data[i] == ')')
-			depth--;
-		else if (expression.data[i] == ',' && depth == 0)
+			is_in_arguments = false;
+		else if (expression.data[i] == ',' && !is_in_arguments)
 			start = i + 1;
 	}
 	return span_from(expression, start);
 }
 
-bool haproxy_hashes_binary(struct span balance)
+const char *haproxy_balance_validate(struct span balance)
 {
-	struct span method, expression;
+	struct span rest = balance, method, word;
+	struct balance parsed;
 
-	return cut_word(&balance, &method) && keywords_have("hash", method) &&
-	       cut_word(&balance, &expression) &&
-	       keywords_have(BINARY_SAMPLES, without_arguments(last_term(expression)));
+	if (balance_parse(balance, &parsed) || !cut_word(&rest, &method))
+		return NULL;
+	/* balance_parse has failed, so these two methods must have an invalid option. */
+	if (keywords_have("source uri", method))
+		return "unknown balance option";
+	if (keywords_have("hash", method) &&
+	    !(cut_word(&rest, &word) &&
+	      keywords_have(TEXT_SAMPLES, without_arguments(last_term(word)))))
+		return "haproxy may hash this value in binary form; if it is text, append "
+		       "\",concat()\" to the expression";
+	while (cut_word(&rest, &word))
+		if (keywords_have("use_domain_only", word))
+			return "use_domain_only is not supported";
+	return NULL;
 }
 
 /* Parse "hash-type METHOD [FUNCTION [avalanche]]", which overrides all three settings. */
@@ -388,24 +406,13 @@ static bool needs_http(struct span balance)
  */
 static void set_key(struct sections *sections, struct span balance)
 {
-	struct span rest = balance, method, word;
+	const char *problem = haproxy_balance_validate(balance);
 
-	if (balance_parse(balance, &sections->balance))
-		return; /* "source" or "uri", which a ring file expresses directly */
-	if (!cut_word(&rest, &method))
-		return;
-	/* Any other method hashes a value that the user must supply as the key. */
-	sections->key = balance;
-	/* balance_parse has failed, so these two methods must have an invalid option. */
-	if (keywords_have("source uri", method))
-		sections_refuse(sections, balance, "unknown balance option");
-	while (cut_word(&rest, &word))
-		if (keywords_have("use_domain_only", word))
-			sections_refuse(sections, balance, "use_domain_only is not supported");
-	if (haproxy_hashes_binary(balance))
-		sections_refuse(sections, balance,
-				"haproxy hashes this value in binary form, which is supported only "
-				"for balance source");
+	if (problem != NULL)
+		sections_refuse(sections, balance, problem);
+	/* A ring file expresses "source" and "uri". Otherwise, the user must supply the value. */
+	if (!balance_parse(balance, &sections->balance))
+		sections->key = balance;
 }
 
 /* Return true if rest starts with a word in the list. */

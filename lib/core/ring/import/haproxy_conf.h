@@ -14,11 +14,10 @@
 bool haproxy_is_hashing(struct span balance);
 
 /*
- * Return true if the arguments of a "balance" line are "hash EXPRESSION", and the expression is
- * known to yield an address or an integer. haproxy hashes the binary form of such a value, so its
- * text does not predict the server.
+ * Given the arguments of a hashing "balance" line, return NULL if a ring is known to hash the same
+ * bytes as haproxy does. Otherwise, return a static message with the reason.
  */
-bool haproxy_hashes_binary(struct span balance);
+const char *haproxy_balance_validate(struct span balance);
 
 /*
  * Parse text, and report each backend and listen section to sections. Errors and warnings are
