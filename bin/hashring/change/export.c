@@ -145,9 +145,7 @@ static void write_haproxy(const struct export_config *c, const struct ring_spec 
 		balance = ring_balance.data;
 	}
 	ADD(out, "backend ", c->name, "\n");
-	/* uri, url_param and hdr need mode http; in mode tcp, haproxy falls back to round robin. */
-	if (span_starts(span_str(balance), SPAN_LITERAL("ur")) ||
-	    span_starts(span_str(balance), SPAN_LITERAL("hdr")))
+	if (haproxy_needs_http(span_str(balance)))
 		ADD(out, "\tmode http\n");
 	ADD(out, "\tbalance ", balance, "\n\thash-type ",
 	    is_consistent ? "consistent " : "map-based ");

@@ -162,6 +162,18 @@ ring_of() {
 	run -64 hashring export --hash-key 'uri len x' ring
 }
 
+@test "hashring import and export: hashing a part of a request needs haproxy's mode http" {
+	ring_of haproxy 'a:1 id=1'
+	for method in 'hash path' 'hash req.hdr(host),lower' ' url_param id'; do
+		hashring export --hash-key "$method" ring >conf
+		hashring import --from haproxy conf
+		run -65 hashring import --from haproxy <(grep -v 'mode http' conf)
+		assert_output_has 'without mode http'
+	done
+	run -0 hashring export --hash-key 'hash req.ssl_sni' ring
+	[[ $output != *'mode http'* ]]
+}
+
 @test "hashring import: haproxy lines that change the key or override the hash are reported" {
 	# import FRONTEND_LINE BALANCE [BACKEND_LINE]
 	import() {

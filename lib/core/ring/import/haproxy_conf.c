@@ -37,6 +37,9 @@
 	"pathq query rdp_cookie regsub req.body_param req.cook req.fhdr req.hdr req.rdp_cookie " \
 	"req.ssl_sni req_ssl_sni rtrim ssl_c_s_dn ssl_fc_sni upper url url_dec url_enc " \
 	"url_param urlp word"
+/* The names of the sample fetches that read an HTTP request start with one of these. */
+#define HTTP_FETCH_PREFIXES \
+	"base capture. cook hdr http_ meth path query req.body req.cook req.fhdr req.hdr url"
 
 enum {
 	LIMIT_TRACK_DEPTH = 16
@@ -391,13 +394,18 @@ static void read_balance(struct haproxy_parser *p, struct span rest)
 						  HASHING_METHODS);
 }
 
-/* Return true if the arguments of "balance" select a method that reads an HTTP request. */
-static bool needs_http(struct span balance)
+bool haproxy_needs_http(struct span balance)
 {
-	struct span word;
+	struct span prefixes = SPAN_LITERAL(HTTP_FETCH_PREFIXES), method, expression, prefix;
 
-	return cut_word(&balance, &word) &&
-	       keywords_have("hdr uri url_param", without_arguments(word));
+	if (!cut_word(&balance, &method))
+		return false;
+	if (!keywords_have("hash", method) || !cut_word(&balance, &expression))
+		return keywords_have("hdr uri url_param", without_arguments(method));
+	while (span_word(&prefixes, &prefix))
+		if (span_starts(expression, prefix))
+			return true;
+	return false;
 }
 
 /*
@@ -538,10 +546,10 @@ static void check_settings(struct sections *sections, const struct haproxy_setti
 	if (s->use_server.data != NULL)
 		sections_refuse(sections, s->use_server,
 				"this rule overrides the hash; import a copy without this line");
-	if (s->is_hashing && !s->is_http && needs_http(s->balance))
+	if (s->is_hashing && !s->is_http && haproxy_needs_http(s->balance))
 		sections_refuse(
 			sections, s->balance,
-			"without mode http, haproxy uses round robin instead of this method");
+			"without mode http, haproxy may use round robin instead of this method");
 	if (s->state_file.data != NULL)
 		sections_warn(
 			sections, s->state_file,

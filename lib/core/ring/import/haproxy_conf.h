@@ -20,6 +20,12 @@ bool haproxy_is_hashing(struct span balance);
 const char *haproxy_balance_validate(struct span balance);
 
 /*
+ * Return true if the arguments of a "balance" line hash a part of an HTTP request. Outside mode
+ * http, haproxy does not wait for the request by default, and falls back to round robin.
+ */
+bool haproxy_needs_http(struct span balance);
+
+/*
  * Parse text, and report each backend and listen section to sections. Errors and warnings are
  * recorded in sections, which keeps views of text.
  */
