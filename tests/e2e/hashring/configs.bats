@@ -174,6 +174,17 @@ ring_of() {
 	[[ $output != *'mode http'* ]]
 }
 
+@test "hashring import: a backend that inherits conditional haproxy defaults is refused" {
+	import_after() {
+		printf '%s\n' global "$@" 'backend b' 'balance source' 'server a a:1' |
+			hashring import --from haproxy
+	}
+	run -65 import_after '.if A' defaults 'hash-type consistent' .else defaults .endif
+	assert_output_has 'line 2: unsupported line'
+	run -65 import_after '.if A' '.if B' .endif defaults 'hash-type consistent' .endif
+	run -0 import_after '.if A' 'nbthread 2' .endif defaults 'hash-type consistent'
+}
+
 @test "hashring import: haproxy lines that change the key or override the hash are reported" {
 	# import FRONTEND_LINE BALANCE [BACKEND_LINE]
 	import() {

@@ -81,6 +81,8 @@ struct haproxy_parser {
 	size_t server_count, server_cap;
 	bool is_in_defaults, is_in_proxy; /* a proxy is a frontend, backend, listen or defaults */
 	struct span dual_stack, source_rewrite, uri_rewrite; /* such a line in any section */
+	struct span condition; /* keyword of the outermost open .if */
+	size_t condition_depth; /* number of open .if blocks */
 	struct haproxy_settings *defaults; /* all completed defaults sections */
 	size_t defaults_count, defaults_cap;
 	struct map defaults_by_name; /* maps a name to its index in defaults */
@@ -621,6 +623,9 @@ static void begin_section(struct haproxy_parser *p, struct span kind, struct spa
 					    : (struct haproxy_settings){ .unsupported = kind };
 		count -= 2; /* what remains is the section's own name, if it has one */
 	}
+	/* haproxy may skip these defaults, and a backend then inherits other settings. */
+	if (p->is_in_defaults && p->condition_depth > 0)
+		p->settings.unsupported = p->condition;
 	if (is_backend && count > 0)
 		sections_begin(p->sections, words[0]);
 	/*
@@ -631,12 +636,25 @@ static void begin_section(struct haproxy_parser *p, struct span kind, struct spa
 		(void)map_add(&p->defaults_by_name, words[0], p->defaults_count);
 }
 
+/* Keep track of the open conditional blocks, which can enclose whole sections. */
+static void track_condition(struct haproxy_parser *p, struct span keyword)
+{
+	if (keywords_have(".if", keyword)) {
+		if (p->condition_depth == 0)
+			p->condition = keyword;
+		p->condition_depth++;
+	} else if (keywords_have(".endif", keyword) && p->condition_depth > 0) {
+		p->condition_depth--;
+	}
+}
+
 /*
  * Parse one line, which either starts a section or belongs to the current section. A "proxy" is
  * haproxy's term for a defaults, frontend, backend or listen section.
  */
 static void read_line(struct haproxy_parser *p, struct span keyword, struct span rest)
 {
+	track_condition(p, keyword);
 	if (keywords_have("global defaults frontend backend listen userlist peers resolvers "
 			  "mailers cache program ring http-errors fcgi-app log-forward "
 			  "crt-store acme log-profile traces",
