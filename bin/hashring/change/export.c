@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "core/ring/import/haproxy_conf.h"
+#include "core/ring/import/nginx_upstream.h"
 #include "core/ring/layout.h"
 #include "core/ring/slots.h"
 #include "core/ring/tokens.h"
@@ -328,8 +329,13 @@ static bool can_hash_key(const struct export_config *c, const struct ring_spec *
 
 	if (c->key == NULL)
 		return true; /* the option was not specified */
-	if (s->layout == RING_LAYOUT_NGINX || s->layout == RING_LAYOUT_NGINX_CONSISTENT)
-		return true; /* nginx can hash any expression */
+	if (s->layout == RING_LAYOUT_NGINX || s->layout == RING_LAYOUT_NGINX_CONSISTENT) {
+		problem = nginx_key_validate(span_str(c->key));
+		if (problem != NULL)
+			log_error_hint(LOG_TEXT("--hash-key %s: %s", c->key, problem),
+				       "use $remote_addr");
+		return problem == NULL;
+	}
 	/*
 	 * For haproxy, the key is a balance method, which must agree with the ring's. `given` stays
 	 * BALANCE_KEY, the default of a ring, unless the method is source or uri.

@@ -77,6 +77,8 @@ ring_of() {
 	run -64 hashring export --hash-key roundrobin ring
 	ring_of nginx a:1
 	hashring export --hash-key 'a b' ring | grep -qx '	hash "a b";'
+	# shellcheck disable=SC2016 # an nginx variable
+	run -64 hashring export --hash-key '$binary_remote_addr' ring
 	ring_of twemproxy a:1
 	run -64 hashring export --hash-key a ring
 }

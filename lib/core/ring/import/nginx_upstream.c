@@ -123,10 +123,19 @@ static void write_servers(const struct upstream *u)
 	map_release(&hosts_with_port);
 }
 
+const char *nginx_key_validate(struct span key)
+{
+	const struct span binary = SPAN_LITERAL("binary_remote_addr");
+
+	if (memmem(key.data, key.len, binary.data, binary.len) != NULL)
+		return "a binary key cannot be given as a line of text";
+	return NULL;
+}
+
 /* Parse "hash KEY [consistent];". */
 static void set_hash(struct sections *sections, const struct nginx_directive *d)
 {
-	const struct span binary = SPAN_LITERAL("binary_remote_addr");
+	const char *problem;
 	bool is_valid =
 		d->count == 2 || (d->count == 3 && keywords_have("consistent", d->words[2]));
 
@@ -136,9 +145,9 @@ static void set_hash(struct sections *sections, const struct nginx_directive *d)
 	}
 	sections->layout = d->count == 3 ? SPAN_LITERAL("nginx-consistent") : SPAN_LITERAL("nginx");
 	sections->key = d->words[1];
-	if (memmem(sections->key.data, sections->key.len, binary.data, binary.len) != NULL)
-		sections_refuse(sections, sections->key,
-				"a binary key cannot be given as a line of text");
+	problem = nginx_key_validate(sections->key);
+	if (problem != NULL)
+		sections_refuse(sections, sections->key, problem);
 }
 
 /* Return true if d lacks its semicolon, and so runs into the next directive or a brace. */

@@ -7,6 +7,9 @@
 #include "base/span.h"
 #include "core/ring/import/sections.h"
 
+/* Return a static message if a ring cannot hash the same bytes as "hash KEY", or else NULL. */
+const char *nginx_key_validate(struct span key);
+
 /*
  * Parse text, and report each upstream to sections. Errors and warnings are recorded in sections,
  * which keeps views of text.
