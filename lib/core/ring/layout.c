@@ -254,7 +254,9 @@ static int check_address(enum ring_layout layout, const char *address, struct er
 	bool has_instances = graphite_is_carbon_relay(layout) || graphite_is_c_relay(layout) ||
 			     layout == RING_LAYOUT_CARBON_JUMP;
 	bool has_weight_field = ring_is_twemproxy(layout) || layout == RING_LAYOUT_DALLI ||
-				layout == RING_LAYOUT_LIBMEMCACHED;
+				layout == RING_LAYOUT_LIBMEMCACHED ||
+				layout == RING_LAYOUT_LIBMEMCACHED_EQUAL ||
+				layout == RING_LAYOUT_LIBMEMCACHED_SPY;
 
 	if (has_instances && (has_field_after_port(text) || span_find(text, '=') < text.len))
 		return err_set(err, -EBADMSG,

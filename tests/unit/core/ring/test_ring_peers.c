@@ -359,6 +359,10 @@ static void test_ring_peers__settings_invalid_for_the_layout_are_rejected(void *
 		{ "layout dalli\nnode [fd00:1::2]:11211\nnode [::1]:11211:2\n",
 		  "line 4: node [::1]:11211:2: specify the weight with weight=, "
 		  "not in the address" },
+		{ "layout libmemcached-unweighted\nnode h:11211:1\n",
+		  "line 3: node h:11211:1: specify the weight with weight=, not in the address" },
+		{ "layout libmemcached-spy\nnode h:11211:1\n",
+		  "line 3: node h:11211:1: specify the weight with weight=, not in the address" },
 		{ "layout libmemcached\nnode h:11211:2\n",
 		  "line 3: node h:11211:2: specify the weight with weight=, not in the address" },
 	};
