@@ -111,7 +111,6 @@ static enum exit_code check_par2_set(const struct verify_config *config, const c
 						.progress = progress };
 	struct volumes volumes;
 	struct blocks blocks;
-	struct err err;
 	struct failure_sample bad = { .count = 0 };
 	size_t newer_count = 0; /* differing files that are newer than the set */
 	enum exit_code code = volumes_open(&volumes, path, &opening);
@@ -119,11 +118,7 @@ static enum exit_code check_par2_set(const struct verify_config *config, const c
 	if (code != EXIT_YES)
 		return code;
 	volumes_match_names(&volumes);
-	if (blocks_find(&blocks, &volumes, NULL, (struct opt_operands){ .count = 0 }, config->jobs,
-			&err) < 0) {
-		log_error_cause(&err, "%s", path);
-		code = EXIT_IO;
-	}
+	blocks_find(&blocks, &volumes, NULL, (struct opt_operands){ .count = 0 }, config->jobs);
 	for (size_t f = 0; f < volumes.set->file_count; f++) {
 		code = exit_worse(
 			code, report_file(config, out, blocks.states[f], blocks.sources[f], &bad));

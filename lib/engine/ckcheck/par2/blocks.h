@@ -11,7 +11,6 @@
 #include <stdint.h>
 #include <sys/stat.h>
 
-#include "base/err.h"
 #include "cli/opt.h"
 #include "engine/ckcheck/par2/byte_correct.h"
 #include "engine/ckcheck/par2/volumes.h"
@@ -43,14 +42,13 @@ struct blocks {
  * Of the last group, the files that volumes->known reports as unchanged are searched only if the
  * set has too few recovery blocks otherwise.
  *
- * Return 0 or a negative errno; release `b` in either case. An unreadable file is not an error: it
- * is logged and recorded in b->states. `volumes` must outlive `b`.
+ * An unreadable file is logged and recorded in b->states. The caller must release `b`, and
+ * `volumes` must outlive it.
  *
  * Unless `paths` is NULL, the set's file i is expected at paths[i] instead of under its own name.
  */
-int blocks_find(struct blocks *b, const struct volumes *volumes, char *const *paths,
-		struct opt_operands others, uint64_t jobs, struct err *err)
-	__attribute__((warn_unused_result));
+void blocks_find(struct blocks *b, const struct volumes *volumes, char *const *paths,
+		 struct opt_operands others, uint64_t jobs);
 void blocks_release(struct blocks *b);
 
 /*
