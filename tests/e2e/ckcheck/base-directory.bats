@@ -74,3 +74,18 @@ make_copies()
 	assert_stderr_has 'cannot open the current directory: permission denied'
 	assert_stderr_has 'cd /'
 }
+
+@test "ckcheck: no verb runs elsewhere if the directory of -C is missing, or disappears" {
+	compile_preload during_read
+	make_copies
+	ckcheck update -q -C origin SUMS p
+	for verb in update scrub status; do
+		run -66 ckcheck $verb -C absent SUMS
+		assert_output_is 'ckcheck: -C absent: no such file or directory'
+		# The manifest is parsed within the directory, which is then entered again.
+		run -66 during_read /SUMS '[ ! -d ../origin ] || mv ../origin ../gone' \
+			ckcheck $verb -C origin SUMS
+		assert_output_is 'ckcheck: -C origin: no such file or directory'
+		mv gone origin
+	done
+}

@@ -162,6 +162,10 @@ attack()
 		run ! --separate-stderr ckcheck $command
 		assert_stderr_has 'meta is a symbolic link of another user'
 		assert_no_output ls -A etc
+		[[ $command != protect* ]] || continue
+		assert_status 77
+		assert_stderr_has 'cannot use home/meta/'
+		assert_equal "$(grep -vc ^hint: <<<"$stderr")" 1
 	done
 
 	# The link may lead to a directory of the same user.

@@ -77,6 +77,8 @@ check_order()
 	make_source 100
 	restore -e trace=fsync,fdatasync,syncfs
 	assert_compare "$(grep -c sync trace)" -lt 20
+	# Only the fsync that follows each syncfs reports a failed journal on older kernels.
+	assert_equal "$(grep -A 1 ^syncfs trace | grep -c ^fsync)" "$(grep -c ^syncfs trace)"
 }
 
 @test "ckcheck scrub: a failed sync of a batch reports no copy, and names no unsynced data" {
@@ -172,4 +174,14 @@ check_order()
 	# The file's record and the header are synced separately.
 	assert_equal "$(grep '/S.state>' trace | grep -oE '(write|fsync)\(' | uniq | xargs)" \
 		'write( fsync( write( fsync('
+}
+
+@test "ckcheck update: the result of a stopped run is synced" {
+	make_source 1
+	rm S
+	ckcheck update S a
+	rm -r a/p
+	run -77 strace -f -y -o trace -e trace=write,fsync ckcheck update --delete S a
+	assert_equal "$(grep '/S.state>' trace | grep -oE '(write|fsync)\(' | tail -n 2 | xargs)" \
+		'write( fsync('
 }

@@ -190,3 +190,31 @@ fail_each()
 	verify() { ((status != 0)); }
 	fail_each stat ./bag/bagit.txt check -r
 }
+
+@test "ckcheck: stops at the first error if it cannot examine the manifest or a sidecar" {
+	needs_strace
+	make_archive
+	while read -r file fault command; do
+		# shellcheck disable=SC2086 # several words
+		run -74 --separate-stderr strace -f -o trace -e quiet=all -P "$PWD/$file" \
+			-P "$file" -e "inject=$fault" ckcheck $command
+		assert_output_is ''
+		assert_equal "$(grep -vc ^hint: <<<"$stderr")" 1
+		assert_stderr_has "$file: "
+		[ ! -e T ]
+	done <<-'END'
+		T /^open,%%stat:error=EIO update T p
+		T.state.new /^open,%%stat:error=EIO update T p
+		S pread64:error=ENOMEM:when=1 status S
+		S.state /^open:error=EMFILE status S
+	END
+}
+
+@test "ckcheck sum: a failed write keeps the old manifest" {
+	needs_strace
+	make_archive
+	cp S old
+	run -74 strace -o trace -e inject=write:error=ENOSPC:when=1 ckcheck sum -j 1 -o S p/a
+	assert_output_has 'cannot write S: no space left'
+	cmp S old
+}

@@ -148,6 +148,12 @@ assert_confined()
 	assert_equal "$(grep hint: <<<"$stderr")" 'hint: check the credentials in the header file'
 }
 
+@test "ckcheck check: files that the server denies give exit status 77" {
+	serve
+	run -77 --separate-stderr ckcheck check --base "$url/403/" S
+	assert_equal "$(cut -f 1 <<<"$output" | xargs)" 'UNREADABLE UNREADABLE'
+}
+
 @test "ckcheck fetch: a denial after a redirect names the other origin, and not the credentials" {
 	write_headers
 	start_nginx <<-'END'

@@ -167,6 +167,13 @@ T FAILED p/a T'
 	expect_log 'T NEW p/1'
 }
 
+@test "ckcheck scrub --restore: fails if the log cannot show whether it comes too late" {
+	make_archive --protect 10%
+	mkdir S.state.log
+	run -74 --separate-stderr ckcheck scrub --restore p/a S
+	assert_stderr_has 'cannot tell whether an update has replaced p/a'
+}
+
 @test "ckcheck update: logs symbolic links like files" {
 	make_archive
 	ln -s a p/link

@@ -89,6 +89,7 @@ ckcheck: SM3SUMS: 1 file: 1 UNKNOWN"
 	done
 	cp SUMS old
 	run -69 env LD_LIBRARY_PATH="$PWD/none" ckcheck update SUMS
+	run -69 env LD_LIBRARY_PATH="$PWD/none" ckcheck sum -a sha512 -o SUMS a
 	cmp SUMS old
 }
 
@@ -244,7 +245,7 @@ ckcheck: SM3SUMS: 1 file: 1 UNKNOWN"
 	assert_stderr_has 'if xxhsum wrote them, use -a xxh128'
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "ckcheck --hmac: a tampered manifest is rejected" {
 	make_key key
 	echo a >a

@@ -162,6 +162,7 @@ substitute()
 		run -77 --separate-stderr ckcheck update -q --protect 100% "$manifest" p
 		assert_stderr_has 'meta belongs to another user'
 	done
+	assert_stderr_has 'hint: run ckcheck as the owner' # a new archive has no files to copy
 	assert_equal "$(ls -lR --full-time meta)" "$before"
 }
 

@@ -57,6 +57,7 @@ listed()
 	run -66 --separate-stderr ckcheck check -r empty absent a
 	[ "$output" = $'OK\ta/f' ]
 	[[ $stderr == *'empty: no manifests'*'absent: no such file'* ]]
+	run -66 ckcheck check -r absent a
 	run -0 --separate-stderr ckcheck check -r a ./a/ "$PWD/a" b/unusual
 	[ "$output" = $'OK\ta/f\nOK\tb/f' ]
 	run -64 ckcheck check -r -C a .

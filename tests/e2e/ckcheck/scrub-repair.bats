@@ -296,6 +296,16 @@ smash()
 	assert_output_is ''
 }
 
+@test "ckcheck update: a repair that ends in an error gives exit status 74" {
+	needs_strace
+	make_archive 50%
+	smash p/a
+	run -1 ckcheck scrub -q S
+	run -74 --separate-stderr strace -f -o trace -P "$PWD/p" -e inject=/^rename:error=EIO \
+		ckcheck update -q --protect 50% S p
+	assert_output_is $'FAILED\tp/a'
+}
+
 @test "ckcheck scrub: a failed repair names the moved and edited files that prevent it" {
 	mkdir p
 	for i in $(seq 20); do

@@ -98,6 +98,7 @@ has_open()
 	assert_output_is $'CHANGED\tp/a\nFAILED\tp/f'
 }
 
+# bats test_tags=ci
 @test "ckcheck: a corrupt manifest is refused, and an edited one is not" {
 	make_tree
 	make_backup
@@ -117,6 +118,7 @@ has_open()
 	run -0 ckcheck check -q S
 }
 
+# bats test_tags=ci
 @test "ckcheck update: a bad sector in the manifest is reported with its backup copy" {
 	compile_preload during_read
 	make_tree
@@ -154,14 +156,18 @@ has_open()
 	((code == 0 && step > 5))
 }
 
+# bats test_tags=ci
 @test "ckcheck update: waits for the lock, and then reads the current manifest" {
+	local clock="$PWD/fast_clock.so $PWD/instant_sleep.so"
+
 	compile_preload fast_clock
+	compile_preload instant_sleep
 	make_tree
 	exec {lock}>S.state.lock
 	flock "$lock"
-	run -75 --separate-stderr env LD_PRELOAD="$PWD/fast_clock.so" ckcheck update S p
+	run -75 --separate-stderr env LD_PRELOAD="$clock" ckcheck update S p
 	assert_stderr_has 'another update or scrub has held it for 12 hours'
-	run -75 env LD_PRELOAD="$PWD/fast_clock.so" ckcheck scrub S
+	run -75 env LD_PRELOAD="$clock" ckcheck scrub S
 	run -0 ckcheck status S
 	run -0 ckcheck check S
 	run -0 ckcheck update --dry-run S p
@@ -202,6 +208,7 @@ has_open()
 }
 
 # shellcheck disable=SC2016 # the inner shell expands $@
+# bats test_tags=ci
 @test "ckcheck: the host's manifest and state are not used in a container's directory" {
 	unshare -m mount --bind . . 2>/dev/null || skip_denied mounts
 	local host=(unshare -m sh -c 'mount --bind ../host . && env -C "$@"'

@@ -105,6 +105,9 @@ hint: their entries are kept; only if the files were deleted deliberately, use -
 	cd tree
 	run_tool ckcheck update NEW
 	assert_status 66
+	run -66 --separate-stderr ckcheck update --delete NEW .
+	assert_stderr_has 'is a disk not mounted?'
+	[ ! -e NEW ]
 	run_tool ckcheck update -q -a md5 NEW .
 	assert_status 0
 	ckcheck update -q NEW .
@@ -218,6 +221,25 @@ hint: choose another location with --state FILE"
 	run_tool ckcheck sum -o /dev/full tree/a
 	assert_status 74
 	assert_stderr_is 'ckcheck: cannot write /dev/full: not a regular file'
+}
+
+@test "ckcheck update: fails if it cannot keep the previous manifest, and changes nothing" {
+	make_tree
+	cp SUMS old
+	echo new >tree/new
+	mkdir SUMS.previous
+	run -74 --separate-stderr ckcheck update SUMS tree
+	assert_stderr_has 'cannot copy'
+	cmp SUMS old
+}
+
+@test "ckcheck update: fails if the recovery directory is missing or cannot be created" {
+	make_tree
+	run -66 --separate-stderr ckcheck update --protect 10% --recovery-dir R SUMS tree
+	assert_stderr_has 'check that its disk is mounted'
+	[ ! -e R ]
+	run -74 --separate-stderr ckcheck update --protect 10% --recovery-dir no/R NEW tree
+	assert_stderr_has 'cannot create'
 }
 
 @test "ckcheck update: refuses to rewrite a compressed or UTF-16 manifest" {

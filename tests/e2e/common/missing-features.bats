@@ -227,12 +227,14 @@ hides_descriptors()
 	assert_stderr_has '(Debian: libpq5, Fedora: libpq)'
 }
 
-@test "a manifest at a URL gives status 69 if libcurl cannot be used" {
+@test "a manifest or file at a URL gives status 69 if libcurl cannot be used" {
 	mkdir old
 	echo 'int nothing;' | cc -shared -fPIC -o old/libcurl.so.4 -x c -
 	ln old/libcurl.so.4 old/libcurl-gnutls.so.4
 	ln old/libcurl.so.4 old/libcurl-nss.so.4
-	run_tool env LD_LIBRARY_PATH="$PWD/old" ckcheck check http://127.0.0.1:1/SHA256SUMS
-	assert_status 69
-	assert_stderr_has libcurl4
+	for verb in check sum; do
+		run_tool env LD_LIBRARY_PATH="$PWD/old" ckcheck $verb http://127.0.0.1:1/SHA256SUMS
+		assert_status 69
+		assert_stderr_has libcurl4
+	done
 }
