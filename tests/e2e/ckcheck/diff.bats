@@ -196,6 +196,17 @@ make_tree()
 	run -64 ckcheck diff -x S S
 }
 
+@test "ckcheck: --exclude ./NAME does not skip that name in subdirectories" {
+	mkdir -p {A,B}/{cache,src/cache}
+	touch {A,B}/f A/cache/old B/cache/new
+	echo 1 >A/src/cache/f
+	echo 2 >B/src/cache/f
+	run -1 --separate-stderr ckcheck diff --exclude ./cache A B
+	assert_output_is $'CHANGED\tsrc/cache/f'
+	run -0 ckcheck sum -r -C A --exclude ./cache/ --exclude ./f
+	assert_equal "$(cut -c 67- <<<"$output")" ./src/cache/f
+}
+
 @test "ckcheck: diff -x skips other file systems" {
 	make_tree
 	cp -r p q

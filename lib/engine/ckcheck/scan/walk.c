@@ -158,10 +158,13 @@ static void pop_directory(struct walker *w)
 
 /*
  * Return whether an --exclude pattern matches `path`. A trailing slash restricts the pattern to
- * directories. A pattern without any other slash is matched against the last component only.
+ * directories. A pattern with any other slash, as in "./name", is matched against the whole path;
+ * one without is matched against the last component only.
  */
 static bool matches_pattern(const char *pattern, const char *path, bool is_directory)
 {
+	const char *slash = strchr(pattern, '/');
+	const bool is_anchored = slash != NULL && slash[1] != '\0';
 	struct span text = path_strip_dot(pattern);
 	bool is_for_directories = span_ends(text, SPAN_LITERAL("/")), is_match;
 	char *plain;
@@ -170,9 +173,8 @@ static bool matches_pattern(const char *pattern, const char *path, bool is_direc
 		return false;
 	text.len -= is_for_directories ? 1 : 0; /* drop the trailing slash */
 	plain = mem_copy(text.data, text.len);
-	is_match = strchr(plain, '/') == NULL
-			   ? fnmatch(plain, path_name(path), 0) == 0
-			   : fnmatch(plain, path_strip_dot(path).data, FNM_PATHNAME) == 0;
+	is_match = is_anchored ? fnmatch(plain, path_strip_dot(path).data, FNM_PATHNAME) == 0
+			       : fnmatch(plain, path_name(path), 0) == 0;
 	mem_free(plain);
 	return is_match;
 }
