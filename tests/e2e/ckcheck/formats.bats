@@ -230,6 +230,25 @@ corrupt()
 	assert_stderr_has 'it may be one that is not supported'
 }
 
+@test "ckcheck pipe: another name or a CRC does not stand in for an unsupported checksum" {
+	mkdir old
+	echo 1 >old/x
+	echo 2 >x
+	b2sum -l 256 --tag x >unsupported
+	sha256sum --tag old/x >other
+	cat other unsupported >SUMS
+	run -69 ckcheck pipe --manifest SUMS x <old/x
+	cat unsupported other >SUMS
+	run -69 ckcheck pipe --manifest SUMS x <old/x
+	run -0 ckcheck pipe --manifest SUMS old/x <old/x
+	ckcheck sum --tag -a crc32 x >>SUMS
+	run -69 ckcheck pipe --manifest SUMS x <x
+	sha256sum --tag x >>SUMS
+	run -0 ckcheck pipe --manifest SUMS x <x
+	{ b2sum -l 256 --tag old/x; ckcheck sum --tag -a crc32 x; } >SUMS
+	run -0 ckcheck pipe --manifest SUMS x <x
+}
+
 @test "ckcheck: a Debian Release file is checked, except for files that do not exist" {
 	needs_program apt-ftparchive
 	mkdir -p stable/main

@@ -21,6 +21,7 @@
 #include "engine/ckcheck/manifest/manifest_file.h"
 #include "engine/ckcheck/manifest/verify.h"
 #include "engine/ckcheck/manifest/verify_count.h"
+#include "engine/ckcheck/recovery/identity.h"
 #include "engine/ckcheck/scan/download_setup.h"
 #include "engine/ckcheck/scan/unicode_names.h"
 #include "engine/ckcheck/single/expected.h"
@@ -60,7 +61,8 @@ struct manifest_search {
 	bool is_ambiguous; /* another manifest name matches equally well */
 	struct buf normal_name, normal_entry; /* scratch space for match_name */
 	bool has_mac;
-	struct err unsupported; /* why an entry for the name was skipped; empty if none was */
+	struct err unsupported; /* why an entry of `found` was skipped; empty if none was */
+	bool has_cryptographic_hash; /* among the entries in `out` */
 };
 
 /* Return whether `name` ends with a slash and `end`. */
@@ -94,9 +96,11 @@ static enum name_match match_name(struct manifest_search *s, struct span name)
 
 /*
  * Add a manifest entry to s->out if its name matches the name to look up, and no earlier name has
- * matched better. "x.tar" also matches "dist/x.tar".
+ * matched better. "x.tar" also matches "dist/x.tar". `unsupported` is NULL, or explains that the
+ * entry's algorithm is unknown; such an entry competes for the name, but is not added.
  */
-static void compare_name(struct manifest_search *s, const struct manifest_entry *e)
+static void compare_name(struct manifest_search *s, const struct manifest_entry *e,
+			 const char *unsupported)
 {
 	struct span name = entry_name_strip_dot(
 		s->is_bagit ? entry_name_decode_bagit(e->name, &s->decoded) : e->name);
@@ -113,9 +117,16 @@ static void compare_name(struct manifest_search *s, const struct manifest_entry 
 		s->is_ambiguous = match == s->match; /* two names match equally well */
 		s->match = match;
 		s->out->count = 0;
+		s->unsupported.text[0] = '\0';
+		s->has_cryptographic_hash = false;
 		buf_reset(&s->found);
 		buf_add(&s->found, name); /* cannot overflow: the name came from a record */
 	}
+	if (unsupported != NULL) {
+		(void)err_set(&s->unsupported, -ENOTSUP, "%s", unsupported);
+		return;
+	}
+	s->has_cryptographic_hash |= identity_algs_are_cryptographic(e->algs);
 	/* Count the entry even if it does not fit, so that the caller can report that. */
 	if (s->out->count++ < EXPECTED_MAX)
 		s->out->lines[s->out->count - 1] = *e;
@@ -130,9 +141,9 @@ static bool on_record(void *context, struct span record, uint64_t number)
 	(void)number; /* malformed lines are ignored */
 	s->has_mac |= span_starts(record, SPAN_LITERAL(MAC_LINE));
 	if (manifest_read(&s->reader, record, &s->names, &entry, &why) == MANIFEST_ENTRY)
-		compare_name(s, &entry);
-	else if (entry.is_unsupported && match_name(s, entry.name) != MATCH_NONE)
-		(void)err_set(&s->unsupported, -ENOTSUP, "%s", why);
+		compare_name(s, &entry, NULL);
+	else if (entry.is_unsupported)
+		compare_name(s, &entry, why);
 	return true;
 }
 
@@ -201,10 +212,6 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *label
 		return code;
 	if (s.has_mac && c->hmac == NULL)
 		mac_log_unchecked(label);
-	if (!is_found && s.unsupported.text[0] != '\0') { /* its algorithm is not supported */
-		log_error_cause(&s.unsupported, "cannot verify %s", name);
-		return EXIT_UNAVAILABLE;
-	}
 	if (!is_found) {
 		log_error("%s: no entry for %s", label, name);
 		return EXIT_NO_INPUT;
@@ -213,6 +220,11 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *label
 		log_error_hint(LOG_TEXT("%s: more than one file is named %s", label, name),
 			       "include the directory in the name");
 		return EXIT_USAGE;
+	}
+	/* Only a cryptographic hash can stand in for an entry with an unsupported algorithm. */
+	if (s.unsupported.text[0] != '\0' && !s.has_cryptographic_hash) {
+		log_error_cause(&s.unsupported, "cannot verify %s", name);
+		return EXIT_UNAVAILABLE;
 	}
 	/*
 	 * Without -a (c->alg < 0), the algorithm must be inferred. algs_hint has those that the
