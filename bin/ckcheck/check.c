@@ -274,6 +274,19 @@ static enum exit_code refuse_without_manifest(const struct verify_config *config
 	return EXIT_MALFORMED;
 }
 
+/* Log an error, and return true, if a file to verify is a URL, which may contain credentials. */
+static bool refuse_url(struct opt_operands files)
+{
+	for (size_t i = 0; i < files.count; i++) {
+		if (!download_is_url(files.items[i]))
+			continue;
+		log_error_hint("with --expect or --manifest, FILE must be a local file, not a URL",
+			       "to download and verify a file: ckcheck fetch --expect DIGEST URL");
+		return true;
+	}
+	return false;
+}
+
 /* Verify only the given files against the manifest of --manifest. */
 static enum exit_code check_named_files(const struct check_config *options,
 					struct opt_operands files, struct out *out)
@@ -312,6 +325,8 @@ static enum exit_code check_run(const void *arg, struct opt_operands operands, s
 		log_error("--expect requires a DIGEST and one FILE, or - for standard input");
 		return EXIT_USAGE;
 	}
+	if ((options->expected != NULL || options->manifest != NULL) && refuse_url(operands))
+		return EXIT_USAGE;
 	if (options->expected != NULL)
 		return check_one_file(config, options->expected, operands.items[0], out);
 	if (options->manifest != NULL)

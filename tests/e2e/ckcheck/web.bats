@@ -206,6 +206,13 @@ start_resume_server()
 	done
 }
 
+@test "ckcheck check: a URL in place of the file is refused, without its credentials" {
+	for option in --expect=d41d8cd98f00b204e9800998ecf8427e --manifest=../served/SHA256SUMS; do
+		run -64 ckcheck check "$option" "${url/:\/\//://user:SECRET@}/file?SECRET"
+		[[ $output == *'ckcheck fetch'* && $output != *SECRET* ]] || fail "$output"
+	done
+}
+
 @test "ckcheck: the guide's line for a lock file fails unless it has verified every package" {
 	doc_block verify-downloads 'package-lock.json' |
 		sed "s|https://registry.npmjs.org|$url|" >line
