@@ -45,8 +45,8 @@ static void free_span(struct span bytes)
 	mem_free((char *)(uintptr_t)bytes.data);
 }
 
-void replica_reads_add(struct replica_reads *reads, uint64_t timeout_ms, replica_done_fn *done,
-		       void *arg)
+static void add_read(struct replica_reads *reads, bool precedes_write, uint64_t timeout_ms,
+		     replica_done_fn *done, void *arg)
 {
 	if (reads->node->has_failed || replica_lag_is_cut_off(reads->lag)) {
 		done(arg, REPLICA_NO_LEADER, NULL);
@@ -58,6 +58,19 @@ void replica_reads_add(struct replica_reads *reads, uint64_t timeout_ms, replica
 	}
 	replica_waiters_add(&reads->queued, done, arg,
 			    loop_now_ms(reads->node->config.loop) + timeout_ms);
+	reads->queued.all[reads->queued.count - 1].precedes_write = precedes_write;
+}
+
+void replica_reads_add(struct replica_reads *reads, uint64_t timeout_ms, replica_done_fn *done,
+		       void *arg)
+{
+	add_read(reads, /* precedes_write */ false, timeout_ms, done, arg);
+}
+
+void replica_reads_add_before_write(struct replica_reads *reads, uint64_t timeout_ms,
+				    replica_done_fn *done, void *arg)
+{
+	add_read(reads, /* precedes_write */ true, timeout_ms, done, arg);
 }
 
 void replica_reads_add_lease(struct replica_reads *reads, uint64_t lease, uint64_t timeout_ms,
@@ -265,11 +278,19 @@ void replica_reads_complete(struct replica_reads *reads)
 	}
 }
 
-/* Return whether a round may be waiting for a disk that hangs. Another member can serve it. */
+/* Return whether a round may be waiting for a disk that hangs. */
 static bool is_held_up(const struct replica_reads *reads, const struct replica_round *round)
 {
 	return reads->has_caught_up && replica_node_is_held_up(reads->node, REPLICA_DISK_LATE) &&
 	       (round->has_index || reads->node->leader == 0);
+}
+
+/* Fail the reads that their clients can repeat on a member with a faster disk. */
+static void fail_repeatable_reads(struct replica_round *round)
+{
+	for (uint32_t i = 0; i < round->waiters.count; i++)
+		if (!round->waiters.all[i].precedes_write)
+			replica_waiters_complete(&round->waiters, i, REPLICA_NO_LEADER, NULL);
 }
 
 void replica_reads_expire(struct replica_reads *reads)
@@ -283,10 +304,9 @@ void replica_reads_expire(struct replica_reads *reads)
 	while (*at != NULL) {
 		struct replica_round *round = *at;
 
-		/* If the round may be waiting for a hung disk, expire all of its reads at once. */
-		replica_waiters_expire(&round->waiters,
-				       is_held_up(reads, round) ? UINT64_MAX : now_ms,
-				       REPLICA_NO_LEADER);
+		if (is_held_up(reads, round))
+			fail_repeatable_reads(round);
+		replica_waiters_expire(&round->waiters, now_ms, REPLICA_NO_LEADER);
 		if (round->waiters.pending > 0) {
 			at = &round->next;
 			continue;

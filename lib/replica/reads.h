@@ -38,9 +38,11 @@ struct replica_reads {
 /* Complete all pending reads with REPLICA_UNKNOWN and free them. */
 void replica_reads_release(struct replica_reads *reads);
 
-/* See replica_read, replica_read_lease and replica_cancel. */
+/* See replica_read, replica_read_before_write, replica_read_lease and replica_cancel. */
 void replica_reads_add(struct replica_reads *reads, uint64_t timeout_ms, replica_done_fn *done,
 		       void *arg);
+void replica_reads_add_before_write(struct replica_reads *reads, uint64_t timeout_ms,
+				    replica_done_fn *done, void *arg);
 void replica_reads_add_lease(struct replica_reads *reads, uint64_t lease, uint64_t timeout_ms,
 			     replica_done_fn *done, void *arg);
 void replica_reads_cancel(struct replica_reads *reads, const void *arg);

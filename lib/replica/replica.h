@@ -205,6 +205,14 @@ void replica_write(struct replica *r, const struct kv_entry *entry, uint64_t tim
 void replica_read(struct replica *r, uint64_t timeout_ms, replica_done_fn *done, void *arg);
 
 /*
+ * Like replica_read, but wait for a slow disk as long as a write does. Any other read fails once a
+ * follower's sync has taken an election timeout, because clients repeat a read on another member.
+ * Many clients do not repeat a write.
+ */
+void replica_read_before_write(struct replica *r, uint64_t timeout_ms, replica_done_fn *done,
+			       void *arg);
+
+/*
  * Like replica_read, but also fetch a lease's remaining time from the leader, so that done can call
  * replica_lease_left_ms.
  */

@@ -16,7 +16,9 @@ struct replica_waiter {
 	replica_done_fn *done; /* NULL once the call has completed or was canceled */
 	void *arg;
 	uint64_t deadline_ms;
-	bool is_renewal; /* of a lease; set by the list's owner */
+	/* These are set by the list's owner, and decide how long the call waits for a slow disk. */
+	bool is_renewal; /* of a lease */
+	bool precedes_write; /* see replica_read_before_write */
 };
 
 /*

@@ -68,6 +68,7 @@ struct host {
 	const char *certificate; /* common name of the client's certificate; NULL: plain text */
 	char audited[2048]; /* the latest event of the audit log */
 	bool is_cut_off;
+	bool is_disk_late; /* reads fail, unless they precede a write */
 	bool is_starting; /* the replica has not caught up yet */
 	size_t work_count;
 	bool is_work_held; /* background work completes only in host_finish_work() */
@@ -420,7 +421,8 @@ void replica_write(struct replica *r, const struct kv_entry *entry, uint64_t tim
 		host_answer();
 }
 
-void replica_read(struct replica *r, uint64_t timeout_ms, replica_done_fn *done, void *arg)
+void replica_read_before_write(struct replica *r, uint64_t timeout_ms, replica_done_fn *done,
+			       void *arg)
 {
 	(void)r;
 	(void)timeout_ms;
@@ -452,6 +454,14 @@ void replica_cancel(struct replica *r, const void *arg)
 {
 	(void)r;
 	host.cancel_count += arg == host.waiting;
+}
+
+void replica_read(struct replica *r, uint64_t timeout_ms, replica_done_fn *done, void *arg)
+{
+	if (host.is_disk_late)
+		done(arg, REPLICA_NO_LEADER, NULL);
+	else
+		replica_read_before_write(r, timeout_ms, done, arg);
 }
 
 void replica_read_lease(struct replica *r, uint64_t lease, uint64_t timeout_ms,

@@ -331,19 +331,25 @@ static bool is_without_rights(const struct api_call *call)
  */
 void api_dispatch(struct api_call *call)
 {
+	bool must_confirm_token;
+
 	if (may_use_local_state(call)) {
 		call->refusal = api_admit(call);
 		call->is_provisional = call->refusal == KV_OK && !is_without_rights(call);
 	}
-	if (call->is_provisional && call->has_verified_token &&
-	    checks_token_only_at_admission(call->route))
-		call->is_provisional = api_may_trust_tokens(call->api);
+	must_confirm_token = call->is_provisional && call->has_verified_token &&
+			     checks_token_only_at_admission(call->route) &&
+			     !api_may_trust_tokens(call->api);
+	if (must_confirm_token)
+		call->is_provisional = false;
 	/* The input must be kept if the call waits for a read, or is a stream of requests. */
 	if (!call->is_provisional || call->route->shape == API_BIDI_STREAM)
 		call->request->transport->hold(call->request);
 	if (call->is_provisional)
 		serve(call);
-	else
+	else if (must_confirm_token && call->route->handler != api_lease_keepalive)
+		api_read_before_write_then(call, serve_late);
+	else /* like a read, a renewal must move to another member early if the disk is slow */
 		api_read_then(call, serve_late);
 }
 

@@ -393,6 +393,13 @@ void api_read_then(struct api_call *call, void (*then)(struct api_call *call))
 	replica_read(call->api->replica, api_timeout(call), on_readable, call);
 }
 
+void api_read_before_write_then(struct api_call *call, void (*then)(struct api_call *call))
+{
+	call->then = then;
+	call->is_provisional = false;
+	replica_read_before_write(call->api->replica, api_timeout(call), on_readable, call);
+}
+
 void api_read_lease_then(struct api_call *call, uint64_t lease, void (*then)(struct api_call *call))
 {
 	call->then = then;

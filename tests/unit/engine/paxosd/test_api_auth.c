@@ -797,6 +797,22 @@ static void test_api_auth__a_write_waits_for_a_read_only_after_a_pause(void **st
 	close_api();
 }
 
+static void test_api_auth__a_write_with_a_token_waits_for_a_slow_disk(void **state)
+{
+	struct http_request request = request_of("POST", "/v3/kv/put", "{\"key\":\"YQ==\"}");
+
+	(void)state;
+	open_with_users();
+	fake_clock_advance_ms(API_TRUST_MS);
+	host.is_disk_late = true;
+	request.authorization = span_str(root_token);
+	send(&request);
+	assert_int_equal(host.status, 200);
+	start_renewals(&request, root_token, "{\"ID\":7}");
+	assert_non_null(strstr(host.said.data, "no leader"));
+	close_api();
+}
+
 static void test_api_auth__a_revocation_is_acknowledged_once_all_members_enforce_it(void **state)
 {
 	static const char *const requests[][2] = {
