@@ -114,6 +114,30 @@ check_order()
 	done
 }
 
+@test "ckcheck repair: the new directories of a missing file are synced" {
+	make_source 1
+	ckcheck protect --redundancy 100 -C a -o s.par2 p/d/aa
+	strace -f -y -o trace -e trace=fsync ckcheck repair -j 1 -C b s.par2
+	for directory in b b/p b/p/d; do
+		grep -F "<$(pwd -P)/$directory>" trace
+	done
+}
+
+@test "ckcheck repair: a write to the file during the slow sync of its replacement is kept" {
+	make_source 1
+	ckcheck protect --redundancy 100 -C a -o s.par2 p/d/aa
+	echo x >a/p/d/aa
+	strace -f -o trace -e inject=fsync:signal=STOP:when=1 \
+		ckcheck repair -j 1 --overwrite-newer -C a s.par2 2>errors 3>&- 4>&- &
+	tracer=$!
+	wait_until 60 grep -q 'stopped by SIGSTOP' trace
+	echo edit >>a/p/d/aa
+	kill -CONT "$(pgrep -P "$tracer")"
+	assert_job_status "$tracer" 74
+	grep 'it changed during the repair' errors
+	assert_file_is a/p/d/aa $'x\nedit'
+}
+
 @test "ckcheck: many new directories share a sync, and a small file is read once" {
 	needs_syncfs
 	for copy in restore fetch; do
@@ -176,12 +200,13 @@ check_order()
 		'write( fsync( write( fsync('
 }
 
-@test "ckcheck update: the result of a stopped run is synced" {
+@test "ckcheck update: a stop and its result are synced, even on a full disk" {
 	make_source 1
 	rm S
 	ckcheck update S a
 	rm -r a/p
-	run -77 strace -f -y -o trace -e trace=write,fsync ckcheck update --delete S a
-	assert_equal "$(grep '/S.state>' trace | grep -oE '(write|fsync)\(' | tail -n 2 | xargs)" \
-		'write( fsync('
+	run -77 strace -f -y -o trace -e 'inject=/^(link|rename):error=ENOSPC' \
+		ckcheck update --delete S a
+	assert_equal "$(grep '/S.state>' trace | grep -oE '(write|fsync)\(' | tail -n 4 | xargs)" \
+		'write( fsync( write( fsync('
 }

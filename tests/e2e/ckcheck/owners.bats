@@ -304,6 +304,18 @@ suggested()
 	assert_equal "$(stat -c %u:%g "$file")" 12345:12346
 }
 
+@test "ckcheck scrub: a repair warns if the file's group loses its access" {
+	make_archive
+	setpriv --reuid 12345 --inh-caps +dac_read_search --ambient-caps +dac_read_search true ||
+		skip_denied capabilities
+	chgrp 12347 p/a
+	chown 12345 meta
+	as_user 12345 update -q --protect 100% meta/T p
+	smash p/a
+	run -0 --separate-stderr as_user 12345 scrub -q --repair meta/T
+	assert_stderr_has 'p/a: the new file cannot keep group 12347'
+}
+
 @test "ckcheck scrub: after chown -R, the hint leads to a repaired file with the new owner" {
 	make_archive
 	smash p/a

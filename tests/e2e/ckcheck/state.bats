@@ -125,6 +125,7 @@ has_open()
 	mv S MANIFEST
 	run -74 --separate-stderr during_read MANIFEST false ckcheck update MANIFEST p
 	assert_stderr_has 'MANIFEST.recovery/manifest'
+	assert_equal "$(grep -vc ^hint: <<<"$stderr")" 1
 }
 
 @test "ckcheck update: a lost manifest is not replaced while its backup copy exists" {

@@ -105,8 +105,11 @@ hint: their entries are kept; only if the files were deleted deliberately, use -
 	cd tree
 	run_tool ckcheck update NEW
 	assert_status 66
+	assert_equal "$(grep -v ^hint: <<<"$stderr")" 'ckcheck: cannot update NEW: no such file'
 	run -66 --separate-stderr ckcheck update --delete NEW .
-	assert_stderr_has 'is a disk not mounted?'
+	assert_equal "$(grep -v ^hint: <<<"$stderr")" \
+		'ckcheck: cannot update NEW: no such file (is a disk not mounted?)'
+	assert_output_is ''
 	[ ! -e NEW ]
 	run_tool ckcheck update -q -a md5 NEW .
 	assert_status 0
