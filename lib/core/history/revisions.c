@@ -3,8 +3,8 @@
  * revisions in the store's responses determine the order of the operations.
  *
  * Each operation is marked with the revision at which it took effect. A write with an unknown
- * outcome has no response, so it gets its revision from a read that observed its value. Clients
- * must therefore write each value to a key only once.
+ * outcome has no response, so it gets its revision from a read or swap that observed its value.
+ * Clients must therefore write each value to a key only once.
  */
 #include "core/history/revisions.h"
 
@@ -172,20 +172,27 @@ static bool check_read(const struct revision_check *c, const struct mark *m)
 }
 
 /*
- * Check that the swap's expected value was written by the preceding change, or by an unobserved
- * change with an unknown outcome.
+ * Check that the swap's expected value was written by the preceding change, or by a change with an
+ * unknown outcome that no read observed. Such a change is placed just before the swap, so that it
+ * cannot explain a second one. If it is a swap too, its own expected value is checked in turn.
  */
-static bool check_swap(const struct revision_check *c, const struct mark *m)
+static bool check_swap(struct revision_check *c, const struct mark *m)
 {
 	size_t until = changes_until(c, m->revision - 1);
 	const struct mark *last = until == 0 ? NULL : c->changes[until - 1];
+	uint64_t last_value = last == NULL ? NIL : last->value;
+	uint64_t last_revision = last == NULL ? 0 : last->revision;
 
-	if ((last == NULL ? NIL : last->value) == m->op->in)
-		return true;
-	if (find_unknown_change(c, m->op->in, /* revision */ 0, m->op) != NULL)
-		return true;
-	return fail(c->fault, "swaps a value other than the current one", m->op,
-		    last == NULL ? NULL : last->op);
+	while (m->op->verb->kind == HISTORY_SWAP && m->op->in != last_value) {
+		struct mark *cause = find_unknown_change(c, m->op->in, /* revision */ 0, m->op);
+
+		if (cause == NULL || m->revision - 1 == last_revision)
+			return fail(c->fault, "swaps a value other than the current one", m->op,
+				    last == NULL ? NULL : last->op);
+		cause->revision = m->revision - 1;
+		m = cause;
+	}
+	return true;
 }
 
 /*
@@ -201,14 +208,14 @@ static bool check_key(struct revision_check *c)
 		if (c->changes[i]->revision == c->changes[i - 1]->revision)
 			return fail(c->fault, "changes the key at the revision of another change",
 				    c->changes[i]->op, c->changes[i - 1]->op);
+	for (size_t i = 0; i < c->change_count; i++)
+		if (c->changes[i]->op->verb->kind == HISTORY_SWAP && !check_swap(c, c->changes[i]))
+			return false;
+	collect_changes(c); /* the reads must also agree with the changes that the swaps placed */
 	for (size_t i = 0; i < c->count; i++) {
 		const struct mark *m = &c->marks[i];
 
-		if (m->revision == 0)
-			continue; /* its outcome is unknown, and no read observed it */
 		if (!m->is_change && !check_read(c, m))
-			return false;
-		if (m->op->verb->kind == HISTORY_SWAP && !check_swap(c, m))
 			return false;
 	}
 	return true;
@@ -253,7 +260,7 @@ static bool check_real_time_order(struct mark *marks, size_t count, struct histo
 		if (newest == NULL)
 			continue;
 		if (m->revision == 0)
-			continue; /* its outcome is unknown, and no read observed it */
+			continue; /* its outcome is unknown, and no read or swap observed it */
 		if (m->revision < newest->revision ||
 		    (m->is_change && m->revision == newest->revision))
 			holds = fail(fault, "is older than a response that preceded its call",

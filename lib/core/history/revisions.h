@@ -10,9 +10,9 @@
  * - A read returns the value and revision of the last change at or before its own revision.
  * - A swap replaces the value that it expected.
  *
- * A change with an unknown outcome is placed at the revision at which a read observed its value, so
- * clients must write each value to a key only once. The history must use the model kv, and its keys
- * must initially be absent.
+ * A change with an unknown outcome is placed at the revision at which a read observed its value, or
+ * else just before the swap that replaced it, so clients must write each value to a key only once.
+ * The history must use the model kv, and its keys must initially be absent.
  */
 #ifndef CORE_HISTORY_REVISIONS_H
 #define CORE_HISTORY_REVISIONS_H

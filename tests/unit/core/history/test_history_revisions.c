@@ -164,3 +164,40 @@ static void test_history_revisions__an_observed_swap_of_unknown_outcome_is_check
 			assert_string_equal(what, "swaps a value other than the current one");
 	}
 }
+
+static void test_history_revisions__a_write_that_only_a_swap_saw_takes_effect_once(void **state)
+{
+	/* No read sees the put of a or the swap from a to b, whose outcomes are unknown. */
+	static const struct {
+		const char *first, *second; /* the values that two successful swaps expect */
+		uint64_t revision; /* of the first swap */
+		enum history_revisions_result result;
+	} cases[] = {
+		{ "a", "c", 3, HISTORY_HOLDS },
+		{ "b", "c", 4, HISTORY_HOLDS },
+		{ NULL, "b", 2, HISTORY_HOLDS },
+		{ "a", "a", 3, HISTORY_FAILS }, /* a lost update */
+		{ "a", "b", 3, HISTORY_FAILS }, /* the unknown swap needs a too */
+		{ "b", "a", 4, HISTORY_FAILS },
+		{ "a", "c", 2, HISTORY_FAILS }, /* the key was still absent at revision 1 */
+		{ "b", "c", 1, HISTORY_FAILS },
+	};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+		uint64_t revision = cases[i].revision;
+		struct short_event events[] = {
+			{ "1", "invoke", "put", "a", NULL, 0, 0 },
+			{ "2", "invoke", "cas", "a", "b", 0, 0 },
+			{ "0", "invoke", "get", NULL, NULL, 0, 0 },
+			{ "0", "ok", "get", NULL, NULL, 1, 0 },
+			{ "0", "invoke", "cas", cases[i].first, "c", 0, 0 },
+			{ "0", "ok", "cas", cases[i].first, "c", revision, revision },
+			{ "0", "invoke", "cas", cases[i].second, "d", 0, 0 },
+			{ "0", "ok", "cas", cases[i].second, "d", 9, 9 },
+		};
+		const char *what;
+
+		assert_int_equal(JUDGE(events, &what), cases[i].result);
+	}
+}
