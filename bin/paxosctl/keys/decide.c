@@ -92,17 +92,17 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 {
 	const struct decide_config *c = given;
 	struct decide_printer printer = { .config = c, .out = out };
-	struct write_once how = { .timeout_ms = c->common.store.timeout_ms,
-				  .wait_ms = c->wait_ms,
-				  .on_decided = on_decided,
-				  .arg = &printer };
+	struct write_once request = { .timeout_ms = c->common.store.timeout_ms,
+				      .wait_ms = c->wait_ms,
+				      .on_decided = on_decided,
+				      .arg = &printer };
 	bool is_proposal = operands.count == 2 || c->is_input != 0;
 	bool reads_stdin = c->is_input || (is_proposal && strcmp(operands.items[1], "-") == 0);
 	struct buf value_bytes = BUF_INIT(LIMIT_RECORD_BYTES), key = BUF_INIT(LIMIT_KV_KEY_BYTES);
 	struct buf name_bytes = BUF_INIT(LIMIT_RECORD_BYTES);
 	struct span name, value = SPAN_LITERAL("");
 	enum exit_code code = EXIT_USAGE;
-	struct store *s = NULL;
+	struct store *store = NULL;
 
 	/*
 	 * Validate the options, and read the name and the value. code stays EXIT_USAGE after an
@@ -130,7 +130,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (code == EXIT_YES) {
 		buf_add_str(&key, key_prefix);
 		buf_add(&key, name);
-		code = common_open(&c->common, &s);
+		code = common_open(&c->common, &store);
 	}
 	if (code == EXIT_YES && buf_error(&key) < 0) {
 		log_error("decide: the name is too long");
@@ -138,11 +138,11 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	}
 	printer.proposal = value;
 	if (code == EXIT_YES)
-		code = is_proposal ? write_once_propose(&how, s, buf_span(&key), value)
-				   : write_once_read(&how, s, buf_span(&key));
+		code = is_proposal ? write_once_propose(&request, store, buf_span(&key), value)
+				   : write_once_read(&request, store, buf_span(&key));
 	if (c->wants_exit_code && printer.is_different)
 		code = EXIT_NO; /* another proposal has won */
-	store_free(s);
+	store_free(store);
 	buf_release(&value_bytes);
 	buf_release(&name_bytes);
 	buf_release(&key);
