@@ -147,6 +147,23 @@ smash()
 	diff -r good p
 }
 
+@test "ckcheck scrub: an old set that is kept for a missing file does not replace a damaged set" {
+	make_archive
+	old=$(cut -f 1 S.recovery/index.tsv)
+	rm p/a
+	run -1 ckcheck update -q --protect 10% S p
+	# The second time, the damaged set is the only one that can repair the doubtful file.
+	for harm in : 'tamper p/b; tamper p/b 11'; do
+		new=$(cut -f 1 S.recovery/index.tsv | grep -vxF "$old" | head -n 1)
+		rm "S.recovery/$new"
+		eval "$harm"
+		run ckcheck scrub -q --repair S
+		assert_compare "$(wc -l <S.recovery/index.tsv)" -ge 2
+	done
+	run -0 ckcheck scrub -q --restore p/b S
+	cmp good/b p/b
+}
+
 @test "ckcheck scrub: unreadable sectors are repaired, and the old version is saved" {
 	compile_preload during_read
 	make_archive 50%

@@ -55,7 +55,7 @@ static void remove_set(struct renewal *renewal, size_t set)
 	renewal->code = exit_worse(renewal->code, set_files_remove(&renewal->r->sets[set]));
 }
 
-/* Count for each old set the files that it holds and that are in no kept set. */
+/* Count for each old set the files that it holds and that no kept set covers. */
 static void count_dependents(struct renewal *renewal)
 {
 	renewal->dependents = mem_zalloc(renewal->old_count, sizeof(*renewal->dependents));

@@ -210,24 +210,40 @@ static void plan_all_files(struct planner *p, uint32_t redundancy)
 	}
 }
 
+static bool are_all_members_intact(const struct recovery *r, const struct recovery_set *set)
+{
+	for (size_t i = 0; i < set->member_count; i++)
+		if (!recovery_is_intact(recovery_line_of(r, &set->members[i])))
+			return false;
+	return true;
+}
+
 /*
  * Plan to rewrite only the damaged sets, each with its own redundancy and those of its members that
- * are intact and in no kept set.
+ * are intact and not covered by another set.
  */
 static void plan_damaged_sets(struct planner *p)
 {
 	const struct recovery *r = p->r;
 
-	/* Keep the undamaged sets, and those whose list of members is unreadable. */
-	for (size_t s = 0; s < r->set_count; s++)
-		if (!r->sets[s].is_removed &&
-		    (!r->sets[s].is_damaged || r->sets[s].member_count == 0))
+	for (size_t s = 0; s < r->set_count; s++) {
+		const struct recovery_set *set = &r->sets[s];
+
+		if (set->is_removed || (set->is_damaged && set->member_count > 0))
+			continue; /* a set whose list of members is unreadable is kept */
+		/* A set that has lost a member may have no redundancy left, so it covers none. */
+		if (are_all_members_intact(r, set))
 			keep_set(p, s, true);
+		else
+			p->plan->is_kept[s] = true;
+	}
 	for (size_t s = 0; s < r->set_count; s++) {
 		const struct recovery_set *set = &r->sets[s];
 		size_t first_line = p->plan->line_count;
 
-		for (size_t i = 0; i < set->member_count && !set->is_removed; i++) {
+		if (set->is_removed || p->plan->is_kept[s])
+			continue;
+		for (size_t i = 0; i < set->member_count; i++) {
 			if (!needs_set(p, &set->members[i]))
 				continue;
 			if (p->plan->line_count == first_line) /* the first such member */

@@ -18,7 +18,8 @@ struct renew_group {
 
 struct renew_plan {
 	bool *is_kept; /* per set */
-	bool *is_covered; /* per leader (recovery.h): its file is live in a kept set */
+	/* Per leader (recovery.h): its file is in a kept set whose members are all intact. */
+	bool *is_covered;
 	uint32_t *lines; /* indexes of the lines to encode, by group and then by name */
 	size_t line_count;
 	struct renew_group *groups;
