@@ -164,6 +164,34 @@ smash()
 	cmp good/b p/b
 }
 
+# rename_set FROM TO: give a set another name, which decides the order in which sets are loaded.
+rename_set()
+{
+	local file
+
+	for file in "S.recovery/${1%.par2}".*; do
+		mv "$file" "S.recovery/$2.${file#S.recovery/*.}"
+	done
+}
+
+@test "ckcheck scrub: the current set is found among many old ones, and is tried first" {
+	make_archive
+	old=$(cut -f 1 S.recovery/index.tsv)
+	rm p/a
+	run -1 ckcheck update -q --protect 10% S p
+	rename_set "$(cut -f 1 S.recovery/index.tsv | grep -vxF "$old")" 1000000000000000
+	# Each update that finds another missing file keeps another old set. Copies stand for those.
+	for name in {0,2,3,4,5,6,7,8,9}000000000000000; do
+		for file in "S.recovery/${old%.par2}".*; do
+			cp "$file" "S.recovery/$name.${file#S.recovery/*.}"
+		done
+	done
+	smash p/b
+	run -0 ckcheck scrub -q --restore p/b S
+	[[ $output != *'cannot repair'* ]] || fail "$output"
+	cmp good/b p/b
+}
+
 @test "ckcheck scrub: unreadable sectors are repaired, and the old version is saved" {
 	compile_preload during_read
 	make_archive 50%

@@ -19,10 +19,14 @@
 
 #include "base/banned.h"
 
+enum {
+	OFFER_SETS_MAX = 8
+};
+
 /* The members that have one digest. */
 struct offer {
-	uint32_t sets[RECOVERY_SETS_OF_MAX];
-	uint16_t members[RECOVERY_SETS_OF_MAX], count;
+	uint32_t sets[OFFER_SETS_MAX];
+	uint16_t members[OFFER_SETS_MAX], count;
 };
 
 /* Stamps have no device, but equal inode numbers on two devices do no harm if the digests match. */
@@ -141,7 +145,7 @@ static void collect_offers(const struct recovery *r, const struct map *digests,
 						     : NULL;
 			struct offer *offer = at == NULL ? NULL : &offers[*at];
 
-			if (offer == NULL || offer->count == RECOVERY_SETS_OF_MAX)
+			if (offer == NULL || offer->count == OFFER_SETS_MAX)
 				continue;
 			if (offer->count > 0 && offer->sets[offer->count - 1] == s)
 				continue; /* this set has offered a member already */
