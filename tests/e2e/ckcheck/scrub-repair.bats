@@ -192,6 +192,26 @@ rename_set()
 	cmp good/b p/b
 }
 
+@test "ckcheck update: a damaged file keeps all its sets when its directory is renamed" {
+	make_archive
+	old=$(cut -f 1 S.recovery/index.tsv)
+	keep_mtime p/a dd if=/dev/zero of=p/a bs=100000 count=1 conv=notrunc status=none
+	run -1 ckcheck update -q --protect 10% S p
+	rename_set "$(cut -f 1 S.recovery/index.tsv | grep -vxF "$old")" 2000000000000000
+	rename_set "$old" 1000000000000000
+	mv p q
+	tamper q/b
+	tamper q/b 11
+	for _ in 1 2; do
+		run -1 ckcheck update -q --delete --protect 10% S q
+	done
+	run -0 ckcheck scrub -q --restore q/b S
+	cmp good/b q/b
+	cp good/a q/a
+	run -0 ckcheck update -q --delete --protect 10% S q
+	assert_equal "$(wc -l <S.recovery/index.tsv)" 1
+}
+
 @test "ckcheck scrub: unreadable sectors are repaired, and the old version is saved" {
 	compile_preload during_read
 	make_archive 50%

@@ -2,8 +2,8 @@
  * Maps each file in an archive's manifest to the PAR2 recovery sets that hold its contents.
  *
  * Each file has a linked list of sets, and the lists take 16 bytes per file. A set may hold the
- * contents under a name that the manifest still lists, or under a former name. New list elements
- * are prepended, so that sets of the first kind come first.
+ * contents under a name that the manifest still lists, or under a former name. Sets of the first
+ * kind come first in the list.
  *
  * A file of a set (a member) is "live" if the manifest still lists it with the same digest, and
  * "dead" otherwise. A member "stands in" for a listed file that has another name but the same
@@ -97,14 +97,27 @@ uint32_t set_links_find_line(const struct recovery *r, struct span path, struct 
 	return (uint32_t)line->first;
 }
 
+/* Add a live link at the start of a line's list, or another link at its end. */
 static void add_link(struct recovery *r, size_t line, size_t set, bool is_live)
 {
-	line = r->leaders[line];
+	uint32_t *place = &r->first_links[r->leaders[line]];
+
 	r->links = mem_room(r->links, r->link_count, &r->link_cap, sizeof(*r->links));
+	while (!is_live && *place != 0)
+		place = &r->links[*place - 1].next;
 	r->links[r->link_count++] = (struct recovery_link){ .set = set & INT32_MAX,
 							    .is_live = is_live,
-							    .next = r->first_links[line] };
-	r->first_links[line] = (uint32_t)r->link_count;
+							    .next = *place };
+	*place = (uint32_t)r->link_count;
+}
+
+static bool has_link(const struct recovery *r, size_t line, size_t set)
+{
+	const struct recovery_link *link = set_links_first(r, line);
+
+	while (link != NULL && link->set != set)
+		link = set_links_next(r, link);
+	return link != NULL;
 }
 
 void set_links_add_live(struct recovery *r, const struct recovery_set *set)
@@ -123,9 +136,25 @@ bool set_links_can_stand_in(const struct recovery *r, const struct recovery_memb
 	       (own == NULL || !stamp_owners_differ(&own->stamp, &l->stamp));
 }
 
-static bool needs_stand_in(const struct recovery *r, size_t line)
+static bool is_leading_file(const struct recovery *r, size_t line)
 {
-	return r->leaders[line] == line && r->first_links[line] == 0 && set_links_is_file(r, line);
+	return r->leaders[line] == line && set_links_is_file(r, line);
+}
+
+/* Number the distinct digests of the files without a set, and of the dead members. */
+static void number_digests(const struct recovery *r, struct map *digests)
+{
+	for (size_t i = 0; i < r->line_count && r->set_count > 0; i++)
+		if (is_leading_file(r, i) && r->first_links[i] == 0)
+			(void)map_add(digests, r->lines->items[i].digest, digests->count);
+	for (size_t s = 0; s < r->set_count; s++) {
+		for (size_t i = 0; i < r->sets[s].member_count; i++) {
+			const struct recovery_member *m = &r->sets[s].members[i];
+
+			if (m->line == RECOVERY_NO_LINE)
+				(void)map_add(digests, recovery_digest_of(m), digests->count);
+		}
+	}
 }
 
 /*
@@ -155,36 +184,48 @@ static void collect_offers(const struct recovery *r, const struct map *digests,
 	}
 }
 
+/*
+ * Link a file to the sets of the offered members that can stand in for it. A file that is live in a
+ * set takes the dead members too: after a move, its own set may be an old one with no redundancy
+ * left, and the better set must not be removed before the file has a new one.
+ */
+static void accept_offer(struct recovery *r, size_t line, const struct offer *offer)
+{
+	const bool has_own_set = r->first_links[line] != 0;
+
+	/* Go backwards, so that a live member is preferred to a dead one of the same set. */
+	for (size_t n = offer->count; n-- > 0;) {
+		const struct recovery_member *m =
+			&r->sets[offer->sets[n]].members[offer->members[n]];
+		const bool is_live = m->line != RECOVERY_NO_LINE;
+
+		if (is_live && has_own_set)
+			continue;
+		if (set_links_can_stand_in(r, m, line) && !has_link(r, line, offer->sets[n]))
+			add_link(r, line, offer->sets[n], is_live);
+	}
+}
+
 void set_links_add_stand_ins(struct recovery *r)
 {
 	struct offer *offers;
-	struct map digests; /* of the files without a set -> index into offers */
+	struct map digests; /* digest -> index into offers */
 
 	map_init(&digests, 0);
-	/* Number the distinct digests of the files that need a stand-in. */
-	for (size_t i = 0; i < r->line_count && r->set_count > 0; i++)
-		if (needs_stand_in(r, i))
-			(void)map_add(&digests, r->lines->items[i].digest, digests.count);
+	number_digests(r, &digests);
 	if (digests.count == 0)
 		return;
 	offers = mem_zalloc(digests.count, sizeof(*offers));
 	/* For each digest, list the dead members that have it, and then the live ones. */
 	collect_offers(r, &digests, offers, false);
 	collect_offers(r, &digests, offers, true);
-	/* Link each such file to the sets of those members that are acceptable for it. */
 	for (size_t i = 0; i < r->line_count; i++) {
-		const struct offer *offer =
-			needs_stand_in(r, i)
-				? &offers[*map_find(&digests, r->lines->items[i].digest)]
-				: NULL;
+		const uint64_t *at = is_leading_file(r, i)
+					     ? map_find(&digests, r->lines->items[i].digest)
+					     : NULL;
 
-		for (size_t n = 0; offer != NULL && n < offer->count; n++) {
-			const struct recovery_member *m =
-				&r->sets[offer->sets[n]].members[offer->members[n]];
-
-			if (set_links_can_stand_in(r, m, i))
-				add_link(r, i, offer->sets[n], m->line != RECOVERY_NO_LINE);
-		}
+		if (at != NULL)
+			accept_offer(r, i, &offers[*at]);
 	}
 	mem_free(offers);
 	map_release(&digests);

@@ -46,8 +46,9 @@ void set_links_add_live(struct recovery *r, const struct recovery_set *set);
 bool set_links_can_stand_in(const struct recovery *r, const struct recovery_member *m, size_t line);
 
 /*
- * Link each file that is live in no set to the sets that have a member that can stand in for it.
- * Call this once, after set_links_add_live has been called for all sets.
+ * Link each file to the sets that have a dead member that can stand in for it. For a file that is
+ * live in no set, use live members too. Call this once, after set_links_add_live has been called
+ * for all sets.
  */
 void set_links_add_stand_ins(struct recovery *r);
 
