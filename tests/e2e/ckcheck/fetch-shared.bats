@@ -14,23 +14,62 @@ make_source()
 	(cd from && sha256sum key) >SUMS
 }
 
+# Print the path under which fetch keeps the partial contents of to/key.
+partial_path()
+{
+	python3 -c 'import hashlib, os, struct
+digest = hashlib.sha256(struct.pack("I", os.geteuid()) + b"key").hexdigest()
+print(f"to/.holdfast-{digest[:32]}.tmp")'
+}
+
+teardown()
+{
+	end_jobs
+}
+
 @test "ckcheck: fetch does not resume a file that another user may have opened and renamed" {
 	local partial held
 	make_source
-	partial=$(python3 -c 'import hashlib, os, struct
-print(hashlib.sha256(struct.pack("I", os.geteuid()) + b"key").hexdigest()[:32])')
-	partial=to/.holdfast-$partial.tmp
-	echo public >"$partial"
-	chmod 644 "$partial"
-	exec {held}<"$partial"
-	run -0 ckcheck fetch -C to SUMS from
-	cmp from/key to/key
-	assert_equal "$(cat <&"$held")" public
+	partial=$(partial_path)
+	for contents in '' public; do
+		printf %s "$contents" >"$partial"
+		chmod 644 "$partial"
+		exec {held}<"$partial"
+		flock "$held" # that user must not be able to delay the download either
+		run -0 timeout 60 ckcheck fetch -C to SUMS from
+		cmp from/key to/key
+		assert_equal "$(cat <&"$held")" "$contents"
+		exec {held}<&-
+		rm to/key
+	done
 	# A private file of that name is used.
-	rm to/key
 	chmod 600 "$partial"
 	run -0 ckcheck fetch -C to SUMS from
 	[ ! -e "$partial" ]
+}
+
+@test "ckcheck: fetch does not resume a readable file that got the name while it waited" {
+	local partial lock held fetch
+	make_source
+	partial=$(partial_path)
+	for contents in public ''; do
+		rm -f log to/key
+		install -m 600 /dev/null "$partial"
+		exec {lock}<"$partial"
+		flock "$lock"
+		ckcheck fetch -C to SUMS from 2>log {lock}<&- 3>&- 4>&- &
+		fetch=$!
+		wait_until 60 grep -q 'waiting for another process' log
+		printf %s "$contents" >readable
+		chmod 644 readable
+		exec {held}<readable
+		mv readable "$partial"
+		exec {lock}<&-
+		assert_job_status "$fetch" 0
+		cmp from/key to/key
+		assert_equal "$(cat <&"$held")" "$contents"
+		assert_equal "$(stat -c %a "$partial")" 644 # or the next run would trust it
+	done
 }
 
 @test "ckcheck: fetch --repair does not save an old version in another user's directory" {
