@@ -102,8 +102,6 @@ enum exit_code load_history(struct history *h, const char *path, enum history_ev
 	if (r == 0)
 		r = history_require_success(h, &l.err);
 	history_event_reader_release(&l.reader);
-	if (r == -ECANCELED)
-		return EXIT_IO; /* interrupted by a signal, which needs no message */
 	if (r < 0 && l.line > 0)
 		log_error_cause(&l.err, "%s: line %llu", path, (unsigned long long)l.line);
 	else if (r < 0)

@@ -20,7 +20,6 @@
 #include "engine/ckcheck/recovery/set_index.h"
 #include "engine/ckcheck/recovery/set_links.h"
 #include "engine/ckcheck/recovery/set_write.h"
-#include "engine/ckcheck/scan/hash_file.h"
 #include "engine/ckcheck/scan/subtree.h"
 #include "os/clock.h"
 #include "os/fd.h"
@@ -183,13 +182,7 @@ static void write_groups(struct renewal *renewal)
 	uint64_t indexed_ms = clock_now_ms();
 	struct set_writer *writer;
 	unsigned failures = 0;
-	struct err err;
 
-	if (hash_probe(1u << DIGEST_MD5, &err) < 0) { /* PAR2 needs MD5 */
-		log_error_cause(&err, "cannot write recovery data");
-		renewal->code = exit_worse(renewal->code, EXIT_UNAVAILABLE);
-		return;
-	}
 	writer = set_writer_new(renewal->r, renewal->options, renewal->result, renewal->plan.bytes);
 	for (size_t i = 0; i < renewal->plan.group_count && failures < FAILURES_MAX; i++) {
 		if (write_group(renewal, writer, &renewal->plan.groups[i]) < 0)
