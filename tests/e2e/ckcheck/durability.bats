@@ -168,13 +168,36 @@ check_order()
 	assert_output_has 'moved during the repair'
 }
 
-@test "ckcheck fetch --repair: the permissions of a replaced file are durable" {
+@test "ckcheck fetch --repair: the permissions and the name of a replaced file are durable" {
 	make_source 1
 	mkdir -p b/p/d
 	echo old >b/p/d/aa
 	chmod 640 b/p/d/aa
 	strace -f -y -o trace -e trace=fchmod,fsync ckcheck fetch --repair -C b S a
 	sed -n '/fchmod(/,$p' trace | grep 'fsync(.*/b/p/d/aa>'
+	# The file has this path only after the rename.
+	sed -n '\|fsync(.*/b/p/d/aa>|,$p' trace | grep 'fsync(.*/b/p/d>'
+}
+
+@test "ckcheck fetch: a file below a directory that cannot be opened is synced with syncfs" {
+	make_source 1
+	cp -r a/p b
+	chmod 311 b/p
+	[ "$EUID" -ne 0 ] || set -- setpriv --bounding-set=-dac_override,-dac_read_search
+	"$@" true || skip_denied capabilities
+	run_tool strace -f -o trace -e inject=syncfs:error=EIO "$@" ckcheck fetch -C b S a
+	chmod 755 b/p
+	assert_status 1
+	assert_stderr_has 'cannot sync p/d/aa: input/output error'
+}
+
+@test "ckcheck update: no first recovery set is written unless its directory's path is durable" {
+	make_source 1
+	mkdir b/recovery
+	run -74 strace -f -o trace -P "$PWD/b" -e inject=fsync:error=EIO \
+		ckcheck update --protect 50% --recovery-dir b/recovery M a
+	assert_output_has 'b/recovery: input/output error'
+	assert_no_output find b -name '*.par2'
 }
 
 @test "ckcheck: no file of a new set is named until the slow syncs of the others are done" {

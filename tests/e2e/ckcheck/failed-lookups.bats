@@ -218,3 +218,69 @@ fail_each()
 	assert_output_has 'cannot write S: no space left'
 	cmp S old
 }
+
+# fail_all CALLS PATH ARGUMENT...: run ckcheck while all of these system calls on PATH fail.
+fail_all()
+{
+	needs_strace
+	run strace -f -o trace -P "$PWD/$2" -P "$2" -P "${2##*/}" -e "inject=$1:error=EIO" \
+		ckcheck "${@:3}"
+}
+
+@test "ckcheck test and protect: a directory that cannot be listed is an error" {
+	make_archive
+	mkdir p/sub
+	gzip p/a
+	fail_all getdents64 p/sub test -r p
+	assert_status 74
+	fail_all getdents64 p/sub protect -r -o set.par2 p
+	assert_status 74
+	[ ! -e set.par2 ]
+}
+
+@test "ckcheck update: an unreadable owner file stops it from using the recovery directory" {
+	make_archive --protect 5% --recovery-dir R
+	cp -r R before
+	cp -p p/a p/c
+	fail_all read,pread64 R/owner update --protect 5% --recovery-dir R S p
+	assert_status 74
+	diff -r before R
+}
+
+@test "ckcheck update: an obsolete recovery set that cannot be removed is an error" {
+	make_archive --protect 5%
+	old=$(find S.recovery -name '*.par2' ! -name '*.vol*')
+	echo edit | tee -a p/a >>p/b
+	fail_all unlinkat "$old" update --force --protect 5% S p
+	assert_status 74
+	assert_output_has "$old: input/output error"
+}
+
+@test "ckcheck parity: an output that cannot be examined is an error" {
+	make_archive
+	echo precious >P
+	fail_all %%stat P parity -o P p/a p/b
+	assert_status 74
+	assert_equal "$(grep -v ^strace: <<<"$output")" 'ckcheck: P: input/output error'
+	assert_file_is P precious
+}
+
+@test "ckcheck repair: a file that cannot be examined is UNREADABLE, which is an error" {
+	make_archive
+	ckcheck protect -o set.par2 p/a p/b
+	ckcheck parity -o P p/a p/b
+	for set in set.par2 P; do
+		fail_all %%stat p/a repair $set
+		assert_status 74
+		assert_output_has $'UNREADABLE\tp/a'
+	done
+}
+
+@test "ckcheck protect and parity: a missing base directory or an empty input is an error" {
+	make_archive
+	: >empty
+	run -66 ckcheck protect -C absent -o set.par2 p/a
+	run -66 ckcheck parity -C absent -o P p/a p/b
+	run -66 ckcheck protect -o set.par2 empty
+	assert_output_has 'no files to protect'
+}

@@ -2,6 +2,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/rot
 
 setup()
 {
@@ -148,4 +149,37 @@ assert_replaced()
 	run strace -f -o trace -P a -e inject=openat2:error=EIO:when=1 \
 		ckcheck fetch --repair -C dst S src
 	assert_replaced
+}
+
+@test "ckcheck protect: no set is written for a file that gives EIO" {
+	run -74 rotten ckcheck protect -o set dst/a
+	assert_no_output find . -name '*.par2'
+}
+
+@test "ckcheck audit: a new file that gives EIO is an error, because it may be a moved one" {
+	sha256sum dst/a | sed 's|dst/a|dst/old|' >M
+	run -74 rotten ckcheck audit M dst
+	assert_output_has 'dst/a: input/output error'
+}
+
+@test "ckcheck pipe: nothing is passed on if the buffered input gives EIO" {
+	mkdir spool
+	# Only the first read fails, so the buffer could still be copied to the output.
+	TMPDIR=$PWD/spool run -74 --separate-stderr during_read /spool/ '! mkdir failed' \
+		ckcheck pipe --manifest S a <src/a
+	assert_output_is ''
+	assert_stderr_has 'cannot read the buffered input'
+}
+
+@test "ckcheck repair: a parity set fails if it has lost two files, or both of its tables" {
+	ckcheck parity -o P src/a dst/a
+	rm src/a dst/a
+	run -1 ckcheck repair P
+	assert_output_has $'LOST\tsrc/a'
+	# A header of 28 bytes precedes the first table, and follows the last.
+	for at in 30 $(($(stat -c %s P) - 30)); do
+		change_byte P "$at"
+	done
+	run -65 ckcheck repair P
+	assert_output_has 'both copies of the checksum table are corrupt'
 }

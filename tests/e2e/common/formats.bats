@@ -502,6 +502,7 @@ set_format()
 		for set in p.parity q.parity; do
 			refuses q.parity 'newer version' ckcheck check $set
 			refuses q.parity 'newer version' ckcheck repair $set
+			assert_equal "$(grep -c 'newer version' <<<"$stderr")" 1
 		done
 		refuses q.parity 'newer version' ckcheck check -r .
 		refuses q.parity 'newer version' ckcheck parity --replace -o q.parity files/[ab]

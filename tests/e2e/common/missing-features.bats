@@ -218,6 +218,44 @@ hides_descriptors()
 	assert_stderr_has 'cannot start a name lookup'
 }
 
+@test "without threads, ckcheck fetch says so and fails" {
+	mkdir from to
+	echo a >from/a
+	env -C from sha256sum a >SUMS
+	run_tool without clone,clone3:error=EAGAIN ckcheck fetch -C to SUMS from
+	assert_status 74
+	assert_stderr_has 'cannot start a thread'
+}
+
+@test "without /dev/null, a tool does not run with a closed standard descriptor" {
+	run_tool strace -o trace -P /dev/null -e inject=openat:error=ENOENT \
+		bash -c 'exec hashring --version <&-'
+	assert_status 74
+	assert_stderr_has 'cannot open /dev/null'
+}
+
+@test "without an extension of the processor, HOLDFAST_CPU cannot select it" {
+	run_tool env GLIBC_TUNABLES=glibc.cpu.hwcaps=-AVX2 HOLDFAST_CPU=avx2 hashring map -N a <<<k
+	assert_status 69
+	assert_stderr_has 'this processor has no avx2'
+}
+
+@test "without libcrypto, ckcheck fetch and pipe refuse a SHA-512 digest before they read" {
+	mkdir none from to
+	: >none/libcrypto.so.3
+	echo a >from/a
+	env -C from sha512sum a >SUMS
+	digest=$(cut -d ' ' -f 1 SUMS)
+	for command in 'fetch -C to SUMS from' 'pipe --manifest SUMS a' \
+		"fetch --expect $digest -o to/a http://127.0.0.1:1/a"; do
+		read -ra words <<<"$command"
+		run_tool env LD_LIBRARY_PATH="$PWD/none" ckcheck "${words[@]}" <from/a
+		assert_status 69
+		assert_output_is ''
+		assert_stderr_has 'libcrypto.so.3 is not installed'
+	done
+}
+
 @test "a library that lacks a function is reported as too old" {
 	mkdir old
 	echo 'void PQconninfoParse(void) {}' | cc -shared -fPIC -o old/libpq.so.5 -x c -

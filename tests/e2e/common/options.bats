@@ -111,3 +111,10 @@ options_with_values()
 		assert_output_is "$("${words[0]}" --version)"
 	done
 }
+
+@test "options: a tool that lacks its arguments prints its usage, and fails" {
+	run -64 --separate-stderr hashring
+	assert_output_is ''
+	assert_stderr_has hashring
+	run -74 bash -c 'hashring 2>/dev/full'
+}

@@ -113,3 +113,10 @@ ends_on()
 		    tool.kill()
 	END
 }
+
+@test "process 1: a tool that cannot start its second process fails" {
+	needs_strace
+	run -74 strace -f -o trace -e inject=socketpair:error=ENFILE \
+		"${CONTAIN[@]}" hashring --version
+	assert_output_has 'cannot start a process'
+}

@@ -223,3 +223,12 @@ keeps_saved_version()
 	assert_status 1
 	[ "$output" = $'FAILED\td/a\nOK\td/b' ]
 }
+
+@test "smb: --from-disk syncs a file before it evicts it, because dirty pages stay cached" {
+	needs_strace
+	dd if=d/a of=/dev/null iflag=direct bs=4K || skip 'needs direct I/O'
+	on_smb strace -f -o ../trace -P "$top/share/d/a" -e trace=fsync,/fadvise \
+		ckcheck check --from-disk S
+	assert_status 0
+	assert_equal "$(grep -oE 'fsync|DONTNEED' ../trace | head -n 2 | xargs)" 'fsync DONTNEED'
+}

@@ -249,3 +249,41 @@ write_ring() {
 		done
 	done
 }
+
+@test "hashring node: a refused edit is reported once, and is not compared with the old ring" {
+	echo a >list
+	for edit in 'ring add a' 'list add b'; do
+		read -ra words <<<"$edit"
+		run -65 hashring node --ring "${words[@]}"
+		assert_equal "${lines[-1]}" "hashring: ${words[0]}: not modified"
+		assert_equal "$(grep -vc hint: <<<"$output")" 2
+	done
+}
+
+@test "hashring plan and stats: an invalid key or size ends the run without a result" {
+	printf 'hashring 1\nlayout nginx-ip-hash\nnode a\nnode b\n' >ring
+	for command in 'plan --keys ring ring' 'stats --keys --ring ring'; do
+		read -ra words <<<"$command"
+		for line in web1 $'10.0.0.2\tmany'; do
+			# Some batches of keys are counted before the invalid line.
+			{ yes $'10.0.0.1\t1' | head -n 5000; echo "$line"; } >keys
+			run_tool hashring "${words[@]}" <keys
+			assert_status 65
+			assert_output_is ''
+			assert_stderr_has 'input line 5001'
+		done
+	done
+}
+
+# bats test_tags=slow,ci
+@test "hashring plan and stats: input that exceeds the buffer is refused without a result" {
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
+	printf 'hashring 1\nnode e\n' >new
+	for command in 'plan --moves --max-move 50 old new' 'stats --keys --loss --ring old'; do
+		read -ra words <<<"$command"
+		run_tool hashring "${words[@]}" < <(yes "$(printf %0100000d 1)" | head -n 11000)
+		assert_status 65
+		assert_output_is ''
+		assert_stderr_has 'cannot buffer more than 1 GiB'
+	done
+}

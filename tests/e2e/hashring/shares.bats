@@ -172,3 +172,11 @@ nodes() {
 	run -64 hashring split -N . -o parts/.%n/x <<<key
 	[ ! -e x ]
 }
+
+@test "hashring split: no file is replaced if the last one cannot be created" {
+	mkdir a
+	echo kept >a/share
+	run -74 hashring split -N a,b -o %n/share </dev/null
+	assert_output_is 'hashring: b/share: no such file or directory'
+	assert_file_is a/share kept
+}
