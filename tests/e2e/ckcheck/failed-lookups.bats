@@ -256,6 +256,24 @@ fail_all()
 	assert_output_has "$old: input/output error"
 }
 
+@test "ckcheck update: an index of the recovery sets that cannot be written is an error" {
+	make_archive --protect 5%
+	rm S.recovery/index.tsv
+	mkdir S.recovery/index.tsv
+	run -74 ckcheck update --protect 5% S p
+	assert_output_has 'index.tsv'
+}
+
+@test "ckcheck repair: a missing base directory is an error, not a set of missing files" {
+	make_archive
+	ckcheck protect -o set.par2 p/a p/b
+	ckcheck parity -o P p/a p/b
+	for set in set.par2 P; do
+		run -66 ckcheck repair -C absent $set
+		assert_output_is 'ckcheck: absent: no such file or directory'
+	done
+}
+
 @test "ckcheck parity: an output that cannot be examined is an error" {
 	make_archive
 	echo precious >P
