@@ -212,6 +212,34 @@ transitions()
 	exec 8>&-
 }
 
+@test "hbmon: a monitor that cannot write an event exits with 74" {
+	ln -s /dev/full events
+	watch
+	send web
+	assert_job_status "$watcher" 74
+}
+
+@test "hbmon: root runs no hook, receiver or probe that other users have become able to change" {
+	needs_root
+	install -m 755 /dev/stdin script <<<'touch ran'
+	printf '%s\n' 'hook = ./script' '[receiver r]' 'type = command' 'command = ./script' >conf
+	watch --config conf
+	chmod g+w script
+	run -1 hbmon test-alert --listen "$monitor"
+	assert_output_has 'cannot trust the command'
+	send web
+	wait_until 60 grep -q 'not running the hook for web' log
+	printf '%s\n' '[probe p]' 'target = exec:./script' >probe.conf
+	run -77 hbmon watch --config probe.conf --check-config
+	[ ! -e ran ]
+
+	echo 'chmod g+w script; echo >>runs' >script
+	chmod g-w script
+	hbmon probe --interval 10ms --timeout 60 exec:./script >results 3>&- 4>&- &
+	wait_until 60 grep -q 'cannot start the command' results
+	has_lines 1 runs
+}
+
 @test "hbmon: report counts failures, and top shows them" {
 	mkdir state
 	watch --state state

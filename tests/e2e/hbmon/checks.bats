@@ -74,6 +74,7 @@ last_request()
 	check 2 'exceeded the limit of 8 MiB of memory' --body-match '^(a|b)*[cd]' "$url/endless"
 }
 
+# bats test_tags=ci
 @test "hbmon probe: redirects are followed, and credentials stay with their server" {
 	local other secrets=(--header 'X-Token: secret' --body secret)
 

@@ -111,3 +111,22 @@ runs_despite()
 		hbmon watch -l 127.0.0.1:0 >/dev/null 2>&1 3>&- 4>&- &
 	wait_until 20 has outer up heard
 }
+
+@test "commands: without a key, run and send refuse a name with a non-loopback address" {
+	local refusal='a non-loopback monitor requires --key-file or --insecure'
+
+	compile_preload listed_names
+	set -- env ADDRESSES=224.0.0.1 "LD_PRELOAD=$PWD/listed_names.so" hbmon
+	"$@" send -n web monitor.test:7788 2>sent 3>&- 4>&- &
+	wait_until 60 grep -q -e "$refusal" sent
+	runs_despite "$refusal" "$@" run -n web --to monitor.test:7788 --spool . --retry-for 0
+}
+
+@test "commands: run and send answer only a monitor that has their key" {
+	make_key master
+	hbmon key -k master web >web.key
+	set -- python3 "$HOLDFAST_SOURCE/tests/lib/servers/forging_monitor.py" web.key hbmon
+	assert_equal "$("$@" send -k web.key {} -- tail -f /dev/null)" genuine
+	assert_equal "$("$@" run -k web.key --to {} --spool . --retry-for 0 -- \
+		tail -f /dev/null)" genuine
+}

@@ -79,6 +79,8 @@ watch_as()
 	as 0 chmod 700 /run/home1002
 	as 1001 env HOME=/run/home1002 /run/hbmon.bin status -l "$monitor" # as after sudo -E
 	run -77 as 1002 /run/hbmon.bin status -l "$monitor"
+	as 0 sh -c 'chmod 666 /run/hbmon/*.sock' # the monitor also checks the user itself
+	run -77 as 1002 /run/hbmon.bin status -l "$monitor"
 	kill -KILL "${pids[1]}"
 	wait "${pids[1]}" || :
 	run -69 as 0 /run/hbmon.bin status -l "$monitor"

@@ -117,6 +117,7 @@ backup()
 	assert_status 66
 }
 
+# bats test_tags=ci
 @test "hbmon: test-alert uses the running monitor, unless its configuration differs" {
 	configure '[receiver r]' 'type = command' 'command = echo "in $PLACE"; [ "$PLACE" = shell ]'
 	PLACE=sandbox watch --config conf
@@ -138,6 +139,10 @@ backup()
 	assert_output_is $'r\tfiring\tmonitor\tok\t-\nr\tresolved\tmonitor\tok\t-'
 	run_tool hbmon test-alert --control nowhere
 	assert_status 69
+	run -74 hbmon test-alert --control conf/socket
+	run -66 hbmon test-alert --config conf none
+	configure
+	run -66 hbmon test-alert --config conf --no-monitor
 }
 
 @test "hbmon: a monitor can stop while test-alert waits for it" {

@@ -77,6 +77,7 @@ store()
 	END
 }
 
+# bats test_tags=ci
 @test "hbmon: report fails if it cannot read a line" {
 	mkdir state
 	store "$(event "$(date +%s)000" down 1)" N1 'E1|db|up' Ux X
@@ -86,6 +87,7 @@ store()
 	assert_output_has db
 }
 
+# bats test_tags=ci
 @test "hbmon: report fails until a corrupt line of any file is deleted" {
 	mkdir state
 	store "$(event "$(date +%s)000" up 1)" "$(event "$(date +%s)000" down 2)" N2

@@ -97,6 +97,12 @@ is_gone()
 	assert_equal "$("$@" 65536 "${UNTIL[@]}" -- echo a)" a
 }
 
+@test "hbmon until: a check that cannot be set up gives 74" {
+	run -74 prlimit --nofile=8 "${UNTIL[@]}" -- touch ran 3>&- 4>&-
+	assert_output_has 'too many open files'
+	[ ! -e ran ]
+}
+
 @test "hbmon until: output after the check's exit is discarded with a warning, without SIGPIPE" {
 	mkfifo gate
 	run -0 "${UNTIL[@]}" -c '(cat gate && seq 100000 && touch survived) 3>&- 4>&- &'

@@ -234,3 +234,22 @@ lossy_proxy()
 	rpc attach --tail 0 "$server" "$id"
 	assert_equal "$(field "$id" truncated)" true
 }
+
+@test "rpc: a client does not succeed if the response is lost, incomplete or not understood" {
+	local behavior expected message arguments
+
+	python3 "$HOLDFAST_SOURCE/tests/lib/servers/odd_rpc_server.py" socket 3>&- 4>&- &
+	wait_until 60 test -e listening
+	while IFS='|' read -r behavior expected message arguments; do
+		echo "$behavior" >behavior
+		# shellcheck disable=SC2086 # several words
+		run "-$expected" rpc $arguments </dev/null
+		assert_output_has "$message"
+	done <<-END
+		hang-up|120|cannot confirm that job 1 has stopped|cancel unix:socket 1
+		hang-up|120|cannot confirm that job 1 is resolved|resolve unix:socket 1 done
+		no-job|75|some have just expired|jobs unix:socket
+		new-refusal|69|refused|call --no-input unix:socket work
+		long-output|74|longer than|list -t 5m unix:socket
+	END
+}

@@ -91,6 +91,7 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	run -64 rpc fleet --input /dev/stdin - work < <(cat hosts)
 	run -64 rpc fleet --input - - work <hosts
 	run -74 rpc fleet --retry-file missing/retry hosts work
+	run -74 rpc fleet --output-dir hosts/output hosts work
 	[ ! -e runs ]
 }
 

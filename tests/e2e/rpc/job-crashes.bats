@@ -207,6 +207,7 @@ serve_dump()
 	done
 }
 
+# bats test_tags=ci
 @test "jobs: attach succeeds only with the output of one run, and later prints the last run" {
 	serve_dump
 	for case in 'no 74 run-$n run-2' 'no 0 same same' \
@@ -603,6 +604,25 @@ start_dying()
 	bearer c -d ''
 	assert_reply 200 'end c'
 	assert_runs 'a b c'
+}
+
+# bats test_tags=ci
+@test "jobs: a synchronous delivery that has waited starts only once its start is durable" {
+	compile_preload hung_disk
+	configure 'webhook-reply = output' 'concurrency = 1'
+	mkfifo a.hold
+	HUNG_DISK=$PWD/hung HUNG_DISK_FILES='*' LD_PRELOAD=$PWD/hung_disk.so start_hooks
+	bearer a -d '' 3>&- &
+	wait_until 30 test -s a.runner
+	bearer b -d '' 3>&- &
+	wait_until 30 has_count waiting 1
+	touch hung
+	: >a.hold
+	wait_until 30 test -s hung -o -s b.runner
+	has_count started 1
+	rm hung
+	wait "$!"
+	assert_runs 'a b'
 }
 
 @test "jobs: a cancellation outlasts the server and the runner" {

@@ -41,6 +41,7 @@ open_idle()
 	call ci deploy
 	log_has 'call: .*method=deploy.*key:ci|call: .*key:ci.*method=deploy'
 	run -77 call ops deploy
+	run -77 rpc jobs --key-file unknown "$server"
 	run -77 call plain deploy
 	call ops restricted
 	run -77 call ci restricted

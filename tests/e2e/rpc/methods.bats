@@ -102,6 +102,10 @@ check_config()
 	assert_equal "$(rpc call --no-input "$server" show)" 'work a=b, c yes  /home show '
 	assert_equal "$(rpc call --no-input --id 1 "$server" show)" 'work a=b, c yes  /home show '
 	run -124 rpc call --no-input "$server" slow
+	run -124 rpc attach "$server" "$(rpc call --detach --no-input "$server" slow)"
+	run -74 sh -c 'rpc call --no-input "$0" show >/dev/full' "$server"
+	echo '#!/missing/interpreter' >show
+	run -127 rpc call --no-input "$server" show
 	rmdir work
 	run -126 rpc call --no-input "$server" show
 }
@@ -248,4 +252,16 @@ check_config()
 	serve_from_file
 	assert_equal "$(rpc call --no-input "$server" who)" 'nobody nobody /usr b'
 	run -126 rpc call --no-input "$server" private
+}
+
+@test "methods: a list that is too long is refused, and the server continues" {
+	{
+		printf '%s\n' '[method *]' 'command = true' 'allow = any'
+		seq -f 'argument = a%0126g any' 16
+		seq -f '[method m%063g]' 8000
+	} | configure
+	serve_from_file
+	run -77 rpc list "$server"
+	assert_output_has 'the list of methods is too long'
+	rpc ping "$server"
 }

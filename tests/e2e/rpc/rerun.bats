@@ -191,4 +191,5 @@ cancel_queued()
 	kill "$proxy"
 	[[ $rerun != '0 '* && $rerun$output != *owned* ]] || fail "$rerun, $output"
 	assert_output_has 'not sent a valid job ID'
+	assert_status 120
 }

@@ -19,6 +19,7 @@ serve_crashing()
 	run -120 rpc attach "$server" "$job"
 	assert_output_has "run: rpc resolve $server $job done; otherwise: "
 	run -64 rpc resolve "$server" "$job" maybe
+	run -120 rpc cancel "$server" "$job"
 	run -0 rpc resolve "$server" "$job" 'done'
 	kill -9 "$served"
 	wait "$served" || :

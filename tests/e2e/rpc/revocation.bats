@@ -158,6 +158,22 @@ serve_secrets()
 	assert_equal "$(cat runs)" running
 }
 
+@test "revocation: a job whose runner has not started the command yet does not run" {
+	compile_preload hung_disk
+	HUNG_DISK=$PWD/hung HUNG_DISK_FILES='*.out' LD_PRELOAD=$PWD/hung_disk.so serve_keys
+	echo 'touch ran' >step
+	touch hung
+	job=$(send old starting)
+	wait_until 60 test -s hung
+	make_key old.key
+	reload
+	log_has "job: still running with a withdrawn credential id=$job "
+	rm hung
+	run -77 rpc attach unix:socket "$job"
+	assert_output_has withdrawn
+	[ ! -e ran ]
+}
+
 @test "revocation: a call that waits for another with its key does not run" {
 	make_key old.key
 	configure "listen = $server" 'idempotent = yes' '[key ci]' 'file = old.key'
