@@ -158,6 +158,15 @@ static void test_trust__root_runs_no_program_that_others_can_replace(void **stat
 	unit_dir_remove(&dir);
 }
 
+static void test_trust__root_runs_no_program_whose_absolute_path_is_unknown(void **state)
+{
+	(void)state;
+	enter_directory();
+	unit_dir_remove(&dir);
+	effective_user = 0;
+	assert_int_equal(trust_check_program_path("hook", getuid(), NULL), -EACCES);
+}
+
 static void test_trust__the_search_finds_only_executable_files(void **state)
 {
 	(void)state;
@@ -185,6 +194,9 @@ static void test_trust__only_a_literal_first_word_names_a_program(void **state)
 
 static void test_trust__a_link_of_another_user_is_not_followed(void **state)
 {
+	char below_descriptor[32];
+	int fd;
+
 	(void)state;
 	enter_directory();
 	assert_int_equal(symlink("/dev/null", "link"), 0);
@@ -193,6 +205,10 @@ static void test_trust__a_link_of_another_user_is_not_followed(void **state)
 		skip(); /* a user namespace may have no other user */
 	effective_user = 0;
 	assert_int_equal(try_open("link", TRUST_INPUT), -EACCES);
+	fd = fd_open(".", O_RDONLY, 0);
+	(void)snprintf(below_descriptor, sizeof(below_descriptor), "/dev/fd/%d/link", fd);
+	assert_int_equal(try_open(below_descriptor, TRUST_INPUT), -EACCES);
+	fd_release(fd);
 	unit_dir_remove(&dir);
 }
 
