@@ -22,7 +22,8 @@ static inline int certificates_shell(const char *script)
 	return waitpid(pid, &status, 0) == pid ? status : -1;
 }
 
-static inline int certificates_create(void)
+/* Create the common files, and then run `script` unless it is NULL. */
+static inline int certificates_create_with(const char *script)
 {
 	certificates_dir = unit_dir_make();
 	if (certificates_shell(
@@ -45,7 +46,14 @@ static inline int certificates_create(void)
 		    "install -m 644 alice.key public.key;"
 		    "echo the first shared key >one.key; echo the second shared key >two.key") != 0)
 		return -1;
+	if (script != NULL && certificates_shell(script) != 0)
+		return -1;
 	return chdir(certificates_dir.path);
+}
+
+static inline int certificates_create(void)
+{
+	return certificates_create_with(NULL);
 }
 
 static inline int certificates_remove(void)

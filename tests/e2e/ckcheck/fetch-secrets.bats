@@ -158,6 +158,8 @@ assert_confined()
 	write_headers
 	start_nginx <<-'END'
 		location ~ ^/away(/...) { return 302 $other_port$1/secret?secret; }
+		location /back { return 302 $origin/401/; }
+		location /detour { return 302 $other_port/back; }
 		location /401 { return 401; }
 		location /403 { return 403; }
 	END
@@ -172,6 +174,9 @@ assert_confined()
 			done
 		done
 	done
+	run ! ckcheck fetch -C dst --header-file=headers S "$origin/detour/"
+	assert_output_has 'status 401 after a redirect through another origin'
+	[[ $output != *credentials* ]]
 }
 
 @test "ckcheck and hbmon: a token in place of a URL's user is never printed" {

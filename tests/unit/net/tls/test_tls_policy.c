@@ -28,6 +28,12 @@ static int reject_ciphers(SSL_CTX *context, const char *list)
 	return 0;
 }
 
+static int reject_system_authorities(SSL_CTX *context)
+{
+	(void)context;
+	return 0;
+}
+
 static int open_client(void)
 {
 	const struct tls_credentials_config config = { .is_server = false };
@@ -56,5 +62,17 @@ static void test_tls_policy__a_rejected_restriction_is_an_error(void **state)
 	*lib = real;
 	lib->SSL_CTX_set_cipher_list = reject_ciphers;
 	assert_int_equal(open_client(), -ELIBACC);
+	*lib = real;
+}
+
+static void test_tls_policy__a_failure_to_load_the_cas_of_the_system_is_an_error(void **state)
+{
+	struct tls_library *lib = (struct tls_library *)(uintptr_t)tls_library_load(NULL);
+
+	(void)state;
+	assert_non_null(lib);
+	real = *lib;
+	lib->SSL_CTX_set_default_verify_paths = reject_system_authorities;
+	assert_int_equal(open_client(), -EBADMSG);
 	*lib = real;
 }

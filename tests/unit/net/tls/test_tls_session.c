@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include <time.h>
 
+#include "net/tls/tls_library.h"
 #include "unit/certificates.h"
 
 struct pair {
@@ -15,10 +16,27 @@ struct pair {
 	struct tls_session *client, *server;
 };
 
+/* Some tests replace a function of libssl in `library`, and then restore it from real_library. */
+static struct tls_library *library, real_library;
+
 static int setup_all(void **state)
 {
 	(void)state;
-	return certificates_create();
+	library = (struct tls_library *)(uintptr_t)tls_library_load(NULL);
+	assert_non_null(library);
+	real_library = *library;
+	return certificates_create_with(
+		". tests/lib/tls.bash; cd \"$1\"; umask 077;"
+		"make_certificate ca future future '' "
+		"-startdate 20900101000000Z -enddate 20900201000000Z;"
+		"make_restricted_certificate ca serving serving serverAuth;"
+		"echo 'basicConstraints = CA:true' >old.extensions;"
+		"make_certificate ca old old '' -extfile old.extensions "
+		"-startdate 20200101000000Z -enddate 20200201000000Z;"
+		"make_certificate_with_subject old orphan /CN=orphan; cat old.pem >>orphan.pem;"
+		"openssl req -x509 -newkey rsa:1024 -nodes -subj /CN=weak "
+		"-keyout weak.key -out weak.pem 2>>openssl.log;"
+		"cat alice.pem weak.pem >weak-chain.pem");
 }
 
 static int teardown_all(void **state)
@@ -152,6 +170,10 @@ static void test_tls_session__each_bad_server_certificate_is_named(void **state)
 				    SERVER(FILES_OF("bob"))),
 		       "the server's certificate is revoked",
 		       "the client refused our certificate: it is revoked");
+	assert_refused(
+		connect_to("127.0.0.1", CLIENT(FILES_OF("alice")), SERVER(FILES_OF("orphan"))),
+		"the server's certificate is issued by a CA that has expired",
+		"the client refused our certificate: it or the revocation list has expired");
 }
 
 static void test_tls_session__a_host_name_that_would_match_anything_is_refused(void **state)
@@ -166,6 +188,46 @@ static void test_tls_session__a_host_name_that_would_match_anything_is_refused(v
 		assert_int_equal(tls_session_status(p.client), -EKEYREJECTED);
 		close_pair(p);
 	}
+}
+
+static int reject_host(X509_VERIFY_PARAM *wanted, const char *name, size_t size)
+{
+	(void)wanted, (void)name, (void)size;
+	return 0;
+}
+
+static void assert_name_is_invalid(const char *host)
+{
+	struct pair p = connect_to(host, CLIENT(FILES_OF("alice")), SERVER(FILES_OF("elsewhere")));
+
+	*library = real_library;
+	assert_int_equal(tls_session_status(p.client), -EKEYREJECTED);
+	assert_string_equal(tls_session_error(p.client),
+			    "the server's name is not valid in a certificate");
+	close_pair(p);
+}
+
+static void test_tls_session__a_host_name_that_cannot_be_verified_is_refused(void **state)
+{
+	static char long_name[4096];
+
+	(void)state;
+	memset(long_name, 'a', sizeof(long_name) - 1);
+	assert_name_is_invalid(long_name);
+	library->X509_VERIFY_PARAM_set1_host = reject_host;
+	assert_name_is_invalid("localhost");
+}
+
+static void test_tls_session__a_client_omits_a_certificate_that_is_for_its_server(void **state)
+{
+	struct pair p =
+		connect_pair(CLIENT(FILES_OF("serving"), .files.is_server_cert = true),
+			     SERVER(FILES_OF("server"), .client_auth = TLS_CLIENT_AUTH_OPTIONAL));
+
+	(void)state;
+	assert_works(p);
+	assert_false(tls_session_is_authenticated(p.server));
+	close_pair(p);
 }
 
 static void test_tls_session__a_client_without_a_certificate_is_anonymous(void **state)
@@ -203,6 +265,19 @@ static void test_tls_session__a_refusal_is_reported_by_a_write_to_a_closed_socke
 	close_pair(p);
 }
 
+static void test_tls_session__a_failed_write_ends_the_handshake(void **state)
+{
+	struct pair p = { .client_credentials = KEYS("one.key") };
+
+	(void)state;
+	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, p.fds), 0);
+	assert_int_equal(shutdown(p.fds[1], SHUT_RD), 0);
+	p.client = tls_session_connect(p.client_credentials, p.fds[0], "localhost");
+	assert_int_equal(tls_session_handshake(p.client), -EPIPE);
+	assert_int_equal(tls_session_status(p.client), -EPIPE);
+	close_pair(p);
+}
+
 static void test_tls_session__a_server_accepts_each_of_its_keys_and_nothing_else(void **state)
 {
 	struct pair p = connect_pair(KEYS("two.key"), KEYS("one.key", "two.key"));
@@ -219,6 +294,27 @@ static void test_tls_session__a_server_accepts_each_of_its_keys_and_nothing_else
 	p = connect_pair(KEYS("one.key"), SERVER(FILES_OF("server")));
 	assert_string_equal(tls_session_error(p.client),
 			    "the server has a certificate instead of a shared key");
+	close_pair(p);
+}
+
+static void skip_verification(SSL *ssl, int mode, SSL_verify_cb callback)
+{
+	(void)mode;
+	real_library.SSL_set_verify(ssl, SSL_VERIFY_NONE, callback);
+}
+
+static void test_tls_session__a_key_is_required_even_if_libssl_accepts_a_certificate(void **state)
+{
+	struct pair p;
+
+	(void)state;
+	library->SSL_set_verify = skip_verification;
+	p = connect_pair(KEYS("one.key"),
+			 SERVER(.files = { .cert = "server.pem", .key = "server.key" }));
+	*library = real_library;
+	assert_int_equal(tls_session_status(p.client), -EKEYREJECTED);
+	assert_string_equal(tls_session_error(p.client), "the server has no shared key");
+	assert_false(tls_session_is_authenticated(p.client));
 	close_pair(p);
 }
 
@@ -314,6 +410,54 @@ static void test_tls_session__forged_input_ends_the_session(void **state)
 	close_pair(p);
 }
 
+static int fail_to_encrypt(SSL *ssl, const void *bytes, int size)
+{
+	(void)ssl, (void)bytes, (void)size;
+	return -1;
+}
+
+static void test_tls_session__data_that_cannot_be_encrypted_is_not_reported_as_sent(void **state)
+{
+	struct pair p = connect_pair(KEYS("one.key"), KEYS("one.key"));
+	int64_t r;
+
+	(void)state;
+	library->SSL_write = fail_to_encrypt;
+	r = send_text(p.client, "request");
+	*library = real_library;
+	assert_int_equal(r, -EPROTO);
+	close_pair(p);
+}
+
+static int read_nothing(SSL *ssl, void *bytes, size_t size, size_t *count)
+{
+	(void)ssl, (void)bytes, (void)size;
+	*count = 0;
+	return 0;
+}
+
+static int want_read(const SSL *ssl, int result)
+{
+	(void)ssl, (void)result;
+	return SSL_ERROR_WANT_READ;
+}
+
+static void test_tls_session__input_is_kept_until_libssl_consumes_it(void **state)
+{
+	struct pair p = connect_pair(KEYS("one.key"), KEYS("one.key"));
+	char text[8];
+
+	(void)state;
+	assert_int_equal(send_text(p.client, "request"), 7);
+	library->SSL_read_ex = read_nothing;
+	library->SSL_get_error = want_read;
+	for (int i = 0; i < 2; i++)
+		assert_int_equal(tls_session_read(p.server, text, sizeof(text)), -EAGAIN);
+	*library = real_library;
+	assert_int_equal(tls_session_read(p.server, text, sizeof(text)), 7);
+	close_pair(p);
+}
+
 static void assert_invalid(struct tls_options files, int error, const char *text)
 {
 	const struct tls_credentials_config config = { .files = files, .is_server = true };
@@ -341,6 +485,12 @@ static void test_tls_session__unusable_files_are_refused_with_their_name(void **
 	(void)state;
 	assert_invalid(OWN("expired.pem", "expired.key"), -EKEYEXPIRED,
 		       "--tls-cert expired.pem: the certificate has expired (at 2020-02-01");
+	assert_invalid(OWN("future.pem", "future.key"), -EKEYEXPIRED,
+		       "--tls-cert future.pem: the certificate is not valid until 2090-01-01");
+	assert_invalid(OWN("weak.pem", "weak.key"), -EBADMSG,
+		       "--tls-cert weak.pem: cannot use the certificate");
+	assert_invalid(OWN("weak-chain.pem", "alice.key"), -EBADMSG,
+		       "--tls-cert weak-chain.pem: cannot use the certificate");
 	assert_invalid(OWN("alice.pem", "bob.key"), -EBADMSG,
 		       "bob.key: the private key does not match");
 	assert_invalid(OWN("alice.pem", "locked.key"), -EBADMSG, "is encrypted");
