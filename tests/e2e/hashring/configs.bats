@@ -160,6 +160,11 @@ ring_of() {
 		'hash var(txn.id),concat()' 'url_param src'; do
 		hashring export --hash-key "$method" ring | hashring import --from haproxy
 	done
+	# A quoted argument may contain parentheses.
+	printf 'backend b\nmode http\nbalance hash %s\nserver a a:1\n' \
+		"'path,regsub(\"^/(a|b)/\",x)'" >conf
+	hashring import --from haproxy conf
+	run -65 hashring import --from haproxy <(sed 's/,x)/&,crc32/' conf)
 	run -64 hashring export --hash-key 'hdr(host) use_domain_only' ring
 	run -64 hashring export --hash-key 'uri len x' ring
 }

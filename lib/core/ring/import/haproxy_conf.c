@@ -335,11 +335,16 @@ static struct span last_term(struct span expression)
 	bool is_in_arguments = false; /* parentheses do not nest */
 
 	for (size_t i = 0; i < expression.len; i++) {
-		if (expression.data[i] == '(')
+		const char c = expression.data[i];
+		const struct span rest = span_from(expression, i + 1);
+
+		if (is_in_arguments && (c == '"' || c == '\'') && span_find(rest, c) < rest.len)
+			i += span_find(rest, c) + 1; /* skip a quoted argument */
+		else if (c == '(')
 			is_in_arguments = true;
-		else if (expression.data[i] == ')')
+		else if (c == ')')
 			is_in_arguments = false;
-		else if (expression.data[i] == ',' && !is_in_arguments)
+		else if (c == ',' && !is_in_arguments)
 			start = i + 1;
 	}
 	return span_from(expression, start);
