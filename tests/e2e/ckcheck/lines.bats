@@ -276,6 +276,8 @@ make_collision()
 	assert_stderr_has 'p/key: skipped: it is the key file'
 	ckcheck sum --hmac p/key -o T p/a p/key
 	ckcheck update --hmac p/key U p
-	run -1 grep p/key S T U
+	ckcheck sum -r --hmac - -o V p <p/key
+	ckcheck update --hmac - W p <p/key
+	run -1 grep p/key S T U V W
 	ckcheck audit --hmac p/key U p
 }

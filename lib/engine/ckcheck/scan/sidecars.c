@@ -12,6 +12,7 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/array.h"
 #include "base/buf.h"
@@ -45,7 +46,11 @@ void sidecars_add(struct sidecars *sidecars, const char *path)
 
 void sidecars_add_key(struct sidecars *sidecars, const char *path)
 {
-	if (path != NULL && strcmp(path, "-") != 0)
+	if (path == NULL)
+		return;
+	if (strcmp(path, "-") == 0)
+		sidecars_add_fd(sidecars, STDIN_FILENO);
+	else
 		sidecars_add(sidecars, path);
 }
 

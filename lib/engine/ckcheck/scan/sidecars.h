@@ -55,7 +55,7 @@ struct sidecars {
 void sidecars_add(struct sidecars *sidecars, const char *path);
 
 /*
- * Add the key file of --hmac, unless `path` is NULL or "-". A manifest must not list its key: HMAC
+ * Add the key file of --hmac, unless `path` is NULL. A manifest must not list its key: HMAC
  * replaces a long key with its SHA-256 (RFC 2104), so that checksum would be as good as the key.
  */
 void sidecars_add_key(struct sidecars *sidecars, const char *path);
