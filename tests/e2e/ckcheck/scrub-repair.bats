@@ -199,6 +199,13 @@ rename_set()
 	run -1 ckcheck update -q --protect 10% S p
 	rename_set "$(cut -f 1 S.recovery/index.tsv | grep -vxF "$old")" 2000000000000000
 	rename_set "$old" 1000000000000000
+	# Copies stand for the old sets that earlier updates have kept.
+	for file in S.recovery/1000000000000000.*; do
+		touch -d '-1 hour' "$file"
+		for name in 100000000000000{1..9}; do
+			cp -p "$file" "S.recovery/$name.${file#S.recovery/*.}"
+		done
+	done
 	mv p q
 	tamper q/b
 	tamper q/b 11

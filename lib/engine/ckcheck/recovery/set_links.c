@@ -11,6 +11,8 @@
  */
 #include "engine/ckcheck/recovery/set_links.h"
 
+#include <stdlib.h>
+
 #include "base/mem.h"
 #include "base/path.h"
 #include "codec/hash/xxh.h"
@@ -157,15 +159,32 @@ static void number_digests(const struct recovery *r, struct map *digests)
 	}
 }
 
+static int compare_ages(const void *left, const void *right)
+{
+	const struct recovery_set *a = *(const struct recovery_set *const *)left;
+	const struct recovery_set *b = *(const struct recovery_set *const *)right;
+
+	if (a->mtime_ns != b->mtime_ns)
+		return a->mtime_ns > b->mtime_ns ? -1 : 1;
+	return (a > b) - (a < b);
+}
+
 /*
  * For each digest in `digests`, append the members that have it to that digest's element of
  * `offers`, at most one per set. Consider only live members if is_live is set, and else only dead
- * ones.
+ * ones. An offer may fill up, so start with the newest sets, which have lost the fewest files.
  */
 static void collect_offers(const struct recovery *r, const struct map *digests,
 			   struct offer *offers, bool is_live)
 {
-	for (uint32_t s = 0; s < r->set_count; s++) {
+	const struct recovery_set **sets = mem_zalloc(r->set_count, sizeof(struct recovery_set *));
+
+	for (size_t n = 0; n < r->set_count; n++)
+		sets[n] = &r->sets[n];
+	qsort(sets, r->set_count, sizeof(struct recovery_set *), compare_ages);
+	for (size_t n = 0; n < r->set_count; n++) {
+		const uint32_t s = (uint32_t)(sets[n] - r->sets);
+
 		for (uint32_t i = 0; i < r->sets[s].member_count; i++) {
 			const struct recovery_member *m = &r->sets[s].members[i];
 			const bool is_member_live = m->line != RECOVERY_NO_LINE;
@@ -182,6 +201,7 @@ static void collect_offers(const struct recovery *r, const struct map *digests,
 			offer->members[offer->count++] = (uint16_t)i;
 		}
 	}
+	mem_free(sets);
 }
 
 /*
