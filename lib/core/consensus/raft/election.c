@@ -113,11 +113,12 @@ void raft_campaign(struct raft *r, bool is_transfer)
 	assert(r->is_started);
 	assert(r->role != RAFT_LEADER);
 	raft_reset_election(r);
-	if (!raft_may_lead(r) || r->snapshots.install_index != 0)
+	if (r->snapshots.install_index != 0)
 		return;
 	/*
 	 * log.damaged is the first entry whose payload (body) is corrupt on disk, if any. A leader
-	 * must be able to send every entry, so fetch that body before campaigning.
+	 * must be able to send every entry, so fetch that body before campaigning. A learner
+	 * fetches it too, because that entry may be the one that made it a voter.
 	 */
 	if (r->log.damaged != UINT64_MAX) {
 		if (r->leader != 0) /* forget the leader, which is gone or is handing over */
@@ -125,6 +126,8 @@ void raft_campaign(struct raft *r, bool is_transfer)
 		raft_want_bodies(r);
 		return;
 	}
+	if (!raft_may_lead(r))
+		return;
 	r->is_transfer_election = is_transfer;
 	if (is_transfer) {
 		become_candidate(r);
