@@ -236,7 +236,6 @@ static void on_end(void *arg, const struct retry_result *result)
 	/* If `approve` has refused to send the call, report its reason instead. */
 	if (t->duplicate_of != NULL) {
 		h->state = FLEET_FAILED;
-		h->code = EXIT_MALFORMED;
 		h->is_duplicate = true;
 		(void)err_set(&h->reason, 0,
 			      "not called, because it identifies itself as the same server as %s",
