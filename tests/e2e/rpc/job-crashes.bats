@@ -625,6 +625,54 @@ start_dying()
 	assert_runs 'a b'
 }
 
+# bats test_tags=ci
+@test "jobs: a job is accepted only once its input and the whole path to it are durable" {
+	compile_preload hung_disk
+	configure
+	for files in "${PWD##*/}" in spool; do
+		HUNG_DISK=$PWD/hung HUNG_DISK_FILES="*[./]$files" LD_PRELOAD=$PWD/hung_disk.so \
+			start_hooks
+		touch hung
+		submit "$files" input 3>&- &
+		wait_until 30 test -s hung -o -s "$files.runner"
+		has_deliveries accepted 0
+		rm hung
+		wait "$!"
+		log_has 'job: finished'
+		stop_server
+	done
+}
+
+# bats test_tags=ci
+@test "jobs: a cancellation is synced at once, even if the job does not stop" {
+	compile_preload hung_disk
+	configure
+	HUNG_DISK=$PWD/hung HUNG_DISK_FILES='*-wal' LD_PRELOAD=$PWD/hung_disk.so \
+		hold_clock_until synced start_hooks
+	hold a
+	pids+=("$(cat a.runner)")
+	kill -STOP "$(cat a.runner)"
+	touch hung
+	rpc cancel "$server" "$job" 3>&- &
+	wait_until 30 test -s hung
+	rm hung
+	touch synced
+	kill -CONT "$(cat a.runner)"
+	wait "$!"
+}
+
+# bats test_tags=ci
+@test "jobs: a server syncs its last results when it stops, and logs a failure" {
+	compile_preload bad_disk
+	configure 'webhook-reply = output'
+	BAD_DISK=$PWD/bad LD_PRELOAD=$PWD/bad_disk.so start_hooks
+	echo 'touch bad' >>step
+	bearer a -d ''
+	assert_reply 200 'end a'
+	stop_server
+	log_has 'cannot sync the database'
+}
+
 @test "jobs: a cancellation outlasts the server and the runner" {
 	configure 'idempotent = yes'
 	start_hooks

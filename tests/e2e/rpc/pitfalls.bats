@@ -121,7 +121,7 @@ rejects()
 	[ ! -s err ]
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "pitfalls: a call fails if output is cut off while it is still flowing" {
 	local server=unix:socket mode
 

@@ -11,14 +11,16 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "unit/fake_clock.h"
 #include "unit/unit.h"
 
-static int lookup_errno;
+static int lookup_errno, lookup_count;
 
 /* Replace the user database with one that finds no user. */
 struct passwd *getpwuid(uid_t uid)
 {
 	(void)uid;
+	lookup_count++;
 	errno = lookup_errno;
 	return NULL;
 }
@@ -50,6 +52,30 @@ static void test_authenticate__a_failed_lookup_is_not_a_user_without_a_name(void
 	assert_int_equal(authenticate_self(ENOENT, &caller), 0);
 	(void)snprintf(name, sizeof(name), "uid:%u", (unsigned)geteuid());
 	assert_string_equal(caller.name, name);
+}
+
+static void test_authenticate__the_name_of_a_user_is_cached_for_a_second(void **state)
+{
+	struct rpc_server server = { .loop = NULL };
+	struct authenticator a = { .server = &server };
+	struct caller caller = { .kind = CALLER_UNKNOWN };
+	int fds[2];
+
+	(void)state;
+	fake_clock_start();
+	server.loop = loop_new();
+	lookup_errno = lookup_count = 0;
+	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
+	for (int i = 0; i < 2; i++)
+		assert_int_equal(authenticate_unix_peer(&a, fds[0], &caller), 0);
+	assert_int_equal(lookup_count, 1);
+	fake_clock_advance_ms(1000);
+	assert_int_equal(authenticate_unix_peer(&a, fds[0], &caller), 0);
+	assert_int_equal(lookup_count, 2);
+	close(fds[0]);
+	close(fds[1]);
+	loop_free(server.loop);
+	fake_clock_end();
 }
 
 static void test_authenticate__a_peer_whose_user_id_is_unknown_is_not_root(void **state)

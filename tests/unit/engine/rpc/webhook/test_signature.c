@@ -181,6 +181,7 @@ static void test_signature__standard_webhooks_needs_all_three_headers(void **sta
 	(void)state;
 	expect_early(&t, STANDARD_ID STANDARD_TIME, SIGNATURE_ABSENT);
 	expect_early(&t, STANDARD_ID STANDARD_SIGNATURE, SIGNATURE_REFUSED);
+	assert_non_null(strstr(t.err.text, "webhook-timestamp is missing"));
 	expect_early(&t, STANDARD_TIME STANDARD_SIGNATURE, SIGNATURE_REFUSED);
 	expect_early(&t, STANDARD_ID STANDARD_TIME "webhook-signature: v1,\r\n", SIGNATURE_REFUSED);
 }
@@ -279,6 +280,24 @@ static void test_signature__an_unusable_secret_is_refused(void **state)
 	expect_bad_secret(SIGNATURE_GITLAB, SPAN_LITERAL("whsec_not base64"));
 	expect_bad_secret(SIGNATURE_BEARER, SPAN_LITERAL("two\nlines"));
 	expect_bad_secret(SIGNATURE_GITLAB, SPAN_LITERAL("blank "));
+}
+
+static bool is_token(enum signature_scheme scheme, const char *text)
+{
+	struct signature_secret secret;
+
+	assert_int_equal(signature_secret_init(&secret, scheme, span_str(text), NULL), 0);
+	return signature_is_token(&secret);
+}
+
+static void test_signature__only_a_secret_that_is_transmitted_is_a_token(void **state)
+{
+	(void)state;
+	assert_true(is_token(SIGNATURE_BEARER, TOKEN));
+	assert_true(is_token(SIGNATURE_GITLAB, TOKEN));
+	assert_false(is_token(SIGNATURE_GITLAB, STANDARD_SECRET));
+	assert_false(is_token(SIGNATURE_STANDARD, STANDARD_SECRET));
+	assert_false(is_token(SIGNATURE_GITHUB, " not valid\nin a header \xff"));
 }
 
 static void test_signature__the_name_of_a_scheme_is_parsed_back(void **state)
