@@ -120,12 +120,13 @@ traced()
 	traced
 }
 
-@test "trace events: a certificate is shown, whether or not it is trusted" {
+@test "trace events: a certificate is shown once, whether or not it is trusted" {
 	make_ca ca
 	make_ca other
 	make_certificate ca server web
 	serve requests server ca
 	SSL_CERT_FILE=ca.pem ckcheck sum "$url/file"
+	assert_equal "$(grep -c 'trace: certificate ' trace)" 1
 	traced 'certificate subject=/CN=web issuer=/CN=ca expires=2.* chain=ok'
 	SSL_CERT_FILE=other.pem run ! hbmon probe --once -t 60s "$url"
 	traced 'certificate subject=/CN=web .* chain=(unable|self)'

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 
 #include "os/fd.h"
+#include "os/trust.h"
 
 #include "unit/unit.h"
 
@@ -20,7 +21,7 @@ enum {
 static struct unit_dir dir;
 static uid_t caller;
 
-/* The owners of the files "dir", "dir/link" and "target". All other files belong to root. */
+/* The simulated owners of some files. All other files belong to root. */
 static struct owner {
 	const char *path;
 	uid_t user;
@@ -173,6 +174,21 @@ static void test_safe_path__a_strict_walk_follows_no_link_that_others_can_place(
 		assert_int_equal(try_strict("dir/link", false), 0);
 	}
 	assert_int_equal(chmod(".", 0700), 0);
+}
+
+/* In a user namespace, /dev/stdin belongs to an unmapped user. */
+static void test_safe_path__standard_input_is_opened_even_if_its_link_is_untrusted(void **state)
+{
+	int fd;
+
+	(void)state;
+	assert_non_null(freopen("/dev/null", "r", stdin));
+	caller = ROOT;
+	owners[0] = (struct owner){ "/dev/stdin", BOB, BOB };
+	assert_int_equal(try_resolve("/dev/stdin"), -EACCES);
+	fd = trust_open("/dev/stdin", TRUST_INPUT, NULL, NULL);
+	assert_true(fd >= 0);
+	fd_release(fd);
 }
 
 /* Return `start`, followed by repetitions of `filler`, in a static buffer. */

@@ -70,6 +70,24 @@ static void test_trust__each_use_has_its_rule_for_modes(void **state)
 	unit_dir_remove(&dir);
 }
 
+static void test_trust__the_hint_for_a_writable_file_fits_its_kind(void **state)
+{
+	struct err err;
+
+	(void)state;
+	enter_directory();
+	make_file("file", 0666);
+	assert_int_equal(trust_open("file", TRUST_CONFIG, NULL, &err), -EACCES);
+	assert_string_equal(err.hint, "chmod go-w file");
+	assert_int_equal(chmod(".", 0777), 0);
+	assert_int_equal(trust_open(".", TRUST_CONFIG_DIRECTORY, NULL, &err), -EACCES);
+	assert_non_null(strstr(err.hint, "only if no other user needs to write to this one"));
+	assert_int_equal(chmod(".", 01777), 0);
+	assert_int_equal(trust_open(".", TRUST_CONFIG_DIRECTORY, NULL, &err), -EACCES);
+	assert_string_equal(err.hint, "use a directory of your own");
+	unit_dir_remove(&dir);
+}
+
 static void test_trust__each_use_has_its_rule_for_file_types(void **state)
 {
 	(void)state;
@@ -123,6 +141,29 @@ static void test_trust__modes_in_a_state_directory_matter_if_others_can_reach_th
 	assert_int_equal(symlink("/", "link"), 0);
 	assert_int_equal(trust_check_state(".", TRUST_REFUSE_LINKS, NULL), -EACCES);
 	assert_int_equal(trust_check_state(".", TRUST_ALLOW_LINKS, NULL), 0);
+	unit_dir_remove(&dir);
+}
+
+static void test_trust__the_state_must_be_an_existing_directory(void **state)
+{
+	(void)state;
+	enter_directory();
+	make_file("file", 0600);
+	effective_user = 7; /* for root, the check of the path comes first */
+	assert_int_equal(trust_check_state("none", TRUST_REFUSE_LINKS, NULL), -ENOENT);
+	assert_int_equal(trust_check_state("file", TRUST_REFUSE_LINKS, NULL), -ENOTDIR);
+	unit_dir_remove(&dir);
+}
+
+static void test_trust__root_uses_no_state_directory_that_others_can_replace(void **state)
+{
+	(void)state;
+	enter_directory();
+	assert_int_equal(mkdir("state", 0700), 0);
+	assert_int_equal(chmod(".", 0777), 0);
+	effective_user = 0;
+	assert_int_equal(trust_check_state("state", TRUST_REFUSE_LINKS, NULL), -EACCES);
+	assert_int_equal(rmdir("state"), 0);
 	unit_dir_remove(&dir);
 }
 
@@ -222,7 +263,8 @@ static void test_trust__an_unreadable_subdirectory_of_the_state_is_accepted(void
 	assert_int_equal(mkdir("lost+found", 0), 0);
 	assert_int_equal(trust_check_state(".", TRUST_REFUSE_LINKS, NULL), 0);
 	assert_int_equal(rmdir("lost+found"), 0);
-	/* Any other failure to list a directory is an error. */
+	/* Any other failure to list a directory is an error. Root would fail at the path first. */
+	effective_user = getuid() == 0 ? 7 : getuid();
 	assert_int_equal(getrlimit(RLIMIT_NOFILE, &limit), 0);
 	assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ 0, limit.rlim_max }), 0);
 	r = trust_check_state(".", TRUST_REFUSE_LINKS, NULL);

@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include <time.h>
 
+#include "net/tls/tls_certificates.h"
 #include "net/tls/tls_library.h"
 #include "unit/certificates.h"
 
@@ -36,7 +37,11 @@ static int setup_all(void **state)
 		"make_certificate_with_subject old orphan /CN=orphan; cat old.pem >>orphan.pem;"
 		"openssl req -x509 -newkey rsa:1024 -nodes -subj /CN=weak "
 		"-keyout weak.key -out weak.pem 2>>openssl.log;"
-		"cat alice.pem weak.pem >weak-chain.pem");
+		"cat alice.pem weak.pem >weak-chain.pem;"
+		/* A common name can have 64 characters. These have four bytes each. */
+		"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -utf8 "
+		"-subj /CN=$(printf '\\360\\237\\230\\200%.0s' {1..64}) -CA ca.pem -CAkey ca.key "
+		"-keyout long.key -out long.pem 2>>openssl.log");
 }
 
 static int teardown_all(void **state)
@@ -130,6 +135,29 @@ static void test_tls_session__certificates_identify_both_sides(void **state)
 	}
 }
 
+static void test_tls_session__an_overlong_common_name_is_not_used(void **state)
+{
+	struct pair p = connect_pair(CLIENT(FILES_OF("long")), SERVER(FILES_OF("server")));
+
+	(void)state;
+	assert_works(p);
+	assert_string_equal(tls_session_peer_name(p.server), "");
+	close_pair(p);
+}
+
+static void test_tls_session__only_the_side_that_refuses_a_certificate_reports_it(void **state)
+{
+	struct pair p = connect_pair(CLIENT(FILES_OF("self")), SERVER(FILES_OF("server")));
+
+	(void)state;
+	assert_true(tls_session_is_untrusted(p.server));
+	assert_true(tls_session_has_refused_certificate(p.server));
+	assert_false(tls_session_is_untrusted(p.client));
+	assert_false(tls_session_has_refused_certificate(p.client));
+	assert_false(tls_session_has_refused_certificate(NULL));
+	close_pair(p);
+}
+
 static void test_tls_session__each_bad_client_certificate_is_named(void **state)
 {
 	struct pair p;
@@ -196,6 +224,13 @@ static int reject_host(X509_VERIFY_PARAM *wanted, const char *name, size_t size)
 	return 0;
 }
 
+static long accept_any_server_name(SSL *ssl, int command, long number, void *pointer)
+{
+	if (command == SSL_CTRL_SET_TLSEXT_HOSTNAME)
+		return 1;
+	return real_library.SSL_ctrl(ssl, command, number, pointer);
+}
+
 static void assert_name_is_invalid(const char *host)
 {
 	struct pair p = connect_to(host, CLIENT(FILES_OF("alice")), SERVER(FILES_OF("elsewhere")));
@@ -216,6 +251,8 @@ static void test_tls_session__a_host_name_that_cannot_be_verified_is_refused(voi
 	assert_name_is_invalid(long_name);
 	library->X509_VERIFY_PARAM_set1_host = reject_host;
 	assert_name_is_invalid("localhost");
+	library->SSL_ctrl = accept_any_server_name;
+	assert_name_is_invalid("");
 }
 
 static void test_tls_session__a_client_omits_a_certificate_that_is_for_its_server(void **state)
@@ -278,6 +315,58 @@ static void test_tls_session__a_failed_write_ends_the_handshake(void **state)
 	close_pair(p);
 }
 
+static void test_tls_session__the_end_of_input_or_a_reset_ends_the_handshake(void **state)
+{
+	(void)state;
+	for (int is_reset = 0; is_reset < 2; is_reset++) {
+		struct pair p = { .client_credentials = KEYS("one.key") };
+
+		assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, p.fds), 0);
+		p.client = tls_session_connect(p.client_credentials, p.fds[0], "localhost");
+		assert_int_equal(tls_session_handshake(p.client), -EAGAIN);
+		if (is_reset) {
+			close(p.fds[1]); /* with unread input */
+			p.fds[1] = -1;
+		} else {
+			assert_int_equal(shutdown(p.fds[1], SHUT_WR), 0);
+		}
+		assert_int_equal(tls_session_handshake(p.client), -ECONNRESET);
+		close_pair(p);
+	}
+}
+
+static void test_tls_session__a_complete_handshake_leaves_input_in_the_socket(void **state)
+{
+	struct pair p = connect_pair(KEYS("one.key"), KEYS("one.key"));
+	char byte;
+
+	(void)state;
+	assert_int_equal(send_text(p.client, "request"), 7);
+	assert_int_equal(tls_session_handshake(p.server), 0);
+	assert_int_equal(recv(p.fds[1], &byte, 1, MSG_PEEK), 1);
+	close_pair(p);
+}
+
+static void test_tls_session__output_waits_while_the_socket_is_full(void **state)
+{
+	struct pair p = connect_pair(KEYS("one.key"), KEYS("one.key"));
+	char text[4096];
+	int64_t r;
+
+	(void)state;
+	assert_false(tls_session_has_output(p.client));
+	while ((r = send_text(p.client, "request")) > 0)
+		continue;
+	assert_int_equal(r, -EAGAIN);
+	assert_true(tls_session_has_output(p.client));
+	while ((r = tls_session_read(p.server, text, sizeof(text))) > 0)
+		continue;
+	assert_int_equal(r, -EAGAIN);
+	assert_int_equal(tls_session_flush(p.client), 0);
+	assert_false(tls_session_has_output(p.client));
+	close_pair(p);
+}
+
 static void test_tls_session__a_server_accepts_each_of_its_keys_and_nothing_else(void **state)
 {
 	struct pair p = connect_pair(KEYS("two.key"), KEYS("one.key", "two.key"));
@@ -328,6 +417,21 @@ static void test_tls_session__a_reload_ends_only_sessions_whose_key_is_removed(v
 	tls_credentials_replace(p.server_credentials, KEYS("two.key"));
 	assert_int_equal(send_text(p.server, "secret"), -EKEYREVOKED);
 	assert_int_equal(tls_session_peek(p.server), -EKEYREVOKED);
+	close_pair(p);
+}
+
+static void test_tls_session__a_revoked_session_delivers_and_sends_nothing_more(void **state)
+{
+	struct pair p = connect_pair(KEYS("one.key"), KEYS("one.key"));
+	char text[8];
+
+	(void)state;
+	assert_int_equal(send_text(p.client, "request"), 7);
+	assert_int_equal(tls_session_peek(p.server), 'r'); /* the request is buffered now */
+	tls_credentials_replace(p.server_credentials, KEYS("two.key"));
+	assert_int_equal(tls_session_read(p.server, text, sizeof(text)), -EKEYREVOKED);
+	tls_session_end(p.server);
+	assert_int_equal(tls_session_read(p.client, text, sizeof(text)), -EAGAIN);
 	close_pair(p);
 }
 
@@ -503,7 +607,8 @@ static void test_tls_session__unusable_files_are_refused_with_their_name(void **
 	assert_invalid(ALICE("ca.pem", "ca.pem"), -EBADMSG, "contains no revocation list");
 	assert_invalid(ALICE("both.pem", "ca.crl"), -EINVAL, "/CN=other has no revocation list");
 	assert_invalid(ALICE("ca.pem", "twin/ca.crl"), -EINVAL, "/CN=ca has no revocation list");
-	assert_invalid(ALICE("middle.pem", "ca.crl"), -EINVAL, "/CN=middle");
+	assert_invalid(ALICE("middle.pem", "ca.crl"), -EINVAL,
+		       "the issuer of the CA /CN=middle is missing");
 	assert_invalid(ALICE(NULL, "ca.crl"), -EINVAL, "--tls-crl requires --tls-ca");
 }
 
@@ -518,4 +623,20 @@ static void test_tls_session__expiry_times_are_those_of_the_files(void **state)
 	assert_in_range(expiry.cert_s, now_s + 89 * day_s, now_s + 90 * day_s);
 	assert_in_range(expiry.ca_s, now_s + 364 * day_s, now_s + 365 * day_s);
 	tls_credentials_free(c);
+}
+
+static void test_tls_session__without_client_auth_a_ca_needs_no_revocation_list(void **state)
+{
+	(void)state;
+	tls_credentials_free(
+		SERVER(.files = ALICE("both.pem", "ca.crl"), .client_auth = TLS_CLIENT_AUTH_NONE));
+}
+
+static void test_tls_session__renewal_is_overdue_in_the_last_sixth_of_the_validity(void **state)
+{
+	const uint64_t day_s = 86400, now_s = (uint64_t)time(NULL);
+
+	(void)state;
+	assert_false(tls_certificates_is_overdue(now_s - 74 * day_s, now_s + 16 * day_s));
+	assert_true(tls_certificates_is_overdue(now_s - 76 * day_s, now_s + 14 * day_s));
 }
