@@ -29,6 +29,22 @@ teardown()
 	assert_equal "$(dcount next invoice)" 2
 }
 
+@test "dcount del: a late request does not delete a new counter of another kind" {
+	local pair
+
+	for pair in 'incr c/limit --per 1h c 5' 'limit --per 1h c 5/incr c'; do
+		# shellcheck disable=SC2086
+		dcount ${pair%/*}
+		late_rule hold /txn
+		dcount del -s "$late_url" -t 1m c
+		# shellcheck disable=SC2086
+		dcount ${pair#*/}
+		late_deliver
+		assert_equal "$(dcount get c)" 1
+		dcount del c
+	done
+}
+
 @test "dcount del: a late request does not delete the IDs of a new counter that has expired" {
 	dcount limit --per 1h mail 5
 	late_rule hold /txn

@@ -371,3 +371,13 @@ print(subprocess.call(sys.argv[1:], close_fds=False), file=open("end", "w"))' \
 	assert_job_status $! 143
 	run -1 dlock who job
 }
+
+@test "dlock: acquire and guard exit with 69, and do nothing, if they cannot catch signals" {
+	local failing=(strace -o trace -e trace=signalfd4 -e inject=signalfd4:error=EMFILE)
+
+	needs_strace
+	assert_no_output -69 "${failing[@]}" dlock acquire job
+	run -1 dlock who job
+	run -69 "${failing[@]}" dlock guard seen 5 -- touch ran
+	[ ! -e ran ]
+}

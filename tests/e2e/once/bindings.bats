@@ -314,3 +314,19 @@ is_refused()
 	AT=b call 122
 	steps_are a:done s:crashed
 }
+
+@test "bindings: a key is not used if the run was deleted before it could be bound" {
+	keyed 'paxosctl del --prefix holdfast/once
+		dcount incr -s local:a --id "$ONCE_ID" n || echo $? >tool.status'
+	call 120
+	assert_file_is tool.status 121
+	assert_equal "$(dcount get -s local:a n)" 0
+}
+
+@test "bindings: a step fails with 122 although its command has ignored a refusal" {
+	echo 'dcount incr -s "local:$AT" --id "$ONCE_ID" n || :' >work
+	runbook <<<'once step s -c "sh work; act end" || { echo $? >step.status; false; }'
+	AT=a fail_after
+	AT=b call 1
+	assert_file_is step.status 122
+}

@@ -194,3 +194,40 @@ load ../../lib/runbook
 	assert_stderr_has web2
 	run_is 'done'
 }
+
+@test "control flow: a step of a run that was deleted exits with 121, and does not start" {
+	runbook <<-'END'
+		once step a -- act a
+		paxosctl del --prefix holdfast/once
+		once step b -- act b || echo $? >step.status
+	END
+	call 120
+	assert_file_is step.status 121
+	effects_are a
+}
+
+@test "control flow: a step that was marked during the call exits with 75, and does not start" {
+	runbook <<<'once step a --manual --time-limit 1ms'
+	call 124
+	runbook <<<'act pause; once step a -- act a'
+	hold_at pause --diverge a
+	once mark r a --note checked
+	rm pause.hold
+	assert_job_status "$run_pid" 75
+	grep 'an operator has just marked a step' errors
+	effects_are pause
+}
+
+@test "control flow: mark and forget exit with 75 while the run is running" {
+	runbook <<<'once step a -- act a; once step b -- act b'
+	hold_at b
+	run -75 once mark r b --note checked
+	run -75 once forget r a
+	steps_are a:done b:running
+}
+
+@test "control flow: a script does not continue after an approval has timed out" {
+	runbook <<<'once step approve --manual --time-limit 1ms; act deploy'
+	call 124
+	effects_are
+}

@@ -18,6 +18,22 @@ use_proxy()
 	export HOLDFAST_STORE=$late_url
 }
 
+# times_out COMMAND...: run_tool, on a clock that stands still until the proxy refuses a request.
+times_out()
+{
+	touch_when refused grep -q '^refuse' "$late_log"
+	run_tool hold_clock_until refused "$@"
+}
+
+# start_delayed PATTERN SKIP ARG...: start once, and wait until the proxy refuses a request that
+# matches. That request is repeated until late_reset.
+start_delayed()
+{
+	late_rule refuse "$1" "$2" 100000
+	once "${@:3}" 3>&- &
+	wait_until 60 grep -q '^refuse' "$late_log"
+}
+
 @test "late: the start of a step does not replace its result" {
 	use_proxy
 	runbook <<<'once step a --on-crash rerun -- act a; once step b -- act b'
@@ -128,13 +144,12 @@ use_proxy()
 	[ "$output" = a ]
 }
 
-# bats test_tags=slow
 @test "late: forget does not exit with 69 after it has reopened a run" {
 	use_proxy
 	runbook <<<'once step a -- act a'
 	call 0
 	late_rule refuse "${put}once-step/" 0 100000
-	run_tool once forget r a
+	times_out once forget --store-timeout 500ms r a
 	assert_status 120
 	late_reset
 	once forget r a
@@ -142,7 +157,6 @@ use_proxy()
 	effects_are a a
 }
 
-# bats test_tags=slow
 @test "late: mark does not exit with 69 after it has fenced a crashed run" {
 	use_proxy
 	runbook <<<'once step a -- act a; once step b -- act b'
@@ -151,7 +165,7 @@ use_proxy()
 	expire_leases
 	wait_until 60 has_exited a.held
 	late_rule refuse "${put}once-step/" 0 100000
-	run_tool once mark --no-sync --note checked r a
+	times_out once mark --store-timeout 500ms --no-sync --note checked r a
 	assert_status 120
 	late_reset
 	once mark --no-sync --note checked r a
@@ -159,12 +173,66 @@ use_proxy()
 	effects_are b
 }
 
-# bats test_tags=slow
 @test "late: a call does not exit with 69 after an attempt has run" {
 	use_proxy
 	late_rule refuse '"request_put".*"value":"running' 1 100000
-	run_tool once --no-wait --retries 1 --retry-delay 1ms k -- false
+	times_out once --store-timeout 500ms --no-wait --retries 1 --retry-delay 0 k -- false
 	assert_status 120
+}
+
+@test "late: a failure that can be neither stored nor deleted has an unknown outcome" {
+	use_proxy
+	late_rule refuse '"value":"failed|^(?!.*request_put).*request_delete_range' 0 100000
+	times_out once --store-timeout 500ms --no-wait k -- false
+	assert_status 120
+	assert_stderr_has 'exited with status 1, but the result could not be stored'
+}
+
+# bats test_tags=slow,ci
+@test "late: a script does not succeed if a signal ends the wait to store the start of a step" {
+	use_proxy
+	runbook <<<'once step a -- act a & await test -e refused; kill -KILL $!; wait $! || :'
+	late_rule refuse "${put}once-step/r.ta" 0 100000
+	hold_clock_until refused start_call --store-timeout 500ms --lost-after 1h --wait 1h
+	wait_until 60 grep -q '^refuse' "$late_log"
+	touch refused
+	wait_until 60 eval "! pgrep -P $run_pid" # the script and its supervisor have exited
+	kill "$run_pid"
+	assert_job_status "$run_pid" 69
+	effects_are
+}
+
+@test "late: a call that loses the race for its claim replays the result of the winner" {
+	use_proxy
+	start_delayed '"value":"running' 0 --store-timeout 1h k -c 'act k; echo result' >printed
+	once -s "$store_url" k -c 'act k; echo result'
+	late_reset
+	assert_job_status $! 0
+	assert_file_is printed result
+	effects_are k
+}
+
+@test "late: a call whose key is taken over before a retry exits with 121" {
+	use_proxy
+	touch k.fail
+	start_delayed '"value":"running' 1 --store-timeout 1h --retries 1 --retry-delay 0 k -- act k
+	rm k.fail
+	expire_leases
+	once -s "$store_url" k -- act k
+	late_reset
+	assert_job_status $! 121
+	effects_are k
+}
+
+@test "late: forget exits with 75, and deletes nothing, if the record has changed meanwhile" {
+	use_proxy
+	run -1 once k -- false
+	start_delayed request_delete_range 0 forget --store-timeout 1h k
+	once -s "$store_url" k -- act k
+	late_reset
+	assert_job_status $! 75
+	once k -- act k
+	effects_are k
 }
 
 @test "late: forget does not ask for a repetition if its own deletion may have been applied" {

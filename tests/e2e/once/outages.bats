@@ -126,6 +126,34 @@ load ../../lib/runbook
 	[ ! -e next ]
 }
 
+# bats test_tags=ci
+@test "outages: a step whose wait for the store is ended by a second Ctrl-C exits with 69" {
+	any_store_start paxosd
+	mkfifo keys stopped
+	exec 7<>keys
+	# In a session of its own, the step does not receive the signals of the terminal.
+	cat >stop <<-'END'
+		trap '' INT
+		once step a -- true
+		touch began
+		cat stopped
+		setsid -w once step b -- act b
+		echo $? >step.status
+	END
+	env --default-signal=INT script -qec \
+		'exec once --no-sync --store-timeout 1s --wait 1h k -- bash stop' \
+		/dev/null <keys >screen 3>&- &
+	run_pid=$!
+	wait_until 60 test -e began
+	any_store_kill
+	: >stopped
+	wait_until 60 grep -q 'waiting for the store' screen
+	wait_until 60 sh -c 'printf "\3" >keys; test -s step.status'
+	assert_job_status "$run_pid" 120
+	assert_file_is step.status 69
+	effects_are
+}
+
 @test "outages: one Ctrl-C and its forwarded copy do not end the wait to record a step" {
 	any_store_start paxosd
 	mapfile -d '' -t server <"/proc/$store_pid/cmdline"

@@ -269,3 +269,25 @@ with_replaced_input()
 	assert_status 0
 	assert_equal "$(<out/file)" whole
 }
+
+@test "once try -o: an immutable or append-only file is refused before the command runs" {
+	local flag
+
+	needs_program chattr
+	# The file disappears with its mount, so a failed test leaves none that cannot be removed.
+	echo 'mount -t tmpfs none out && touch out/file && chattr "+$1" out/file &&
+		shift && exec "$@"' >with-flag
+	unshare -m sh with-flag i true || skip_denied 'file attributes'
+	for flag in i a; do
+		run -74 unshare -m sh with-flag "$flag" once try -o out/file -- touch ran
+		assert_output_has 'immutable or append-only'
+		[ ! -e ran ]
+	done
+}
+
+@test "once try -o: a failed sync of the directory gives status 74" {
+	needs_strace
+	run -74 strace -o trace -P "$(realpath out)" -e trace=fsync,fdatasync \
+		-e inject=fsync,fdatasync:error=EIO once try -o out/file -- echo new </dev/null
+	assert_output_has 'cannot replace out/file'
+}

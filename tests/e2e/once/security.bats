@@ -152,3 +152,12 @@ add_stranger()
 	run -64 once $'tab\tkey' -- once step a -- touch ran
 	[ ! -e ran ]
 }
+
+@test "once try -o: another user's file in a sticky directory is refused before the command runs" {
+	add_stranger
+	mkdir -m 1777 shared
+	install -m 666 /dev/null shared/file
+	run -74 "${AS_STRANGER[@]}" ./once try -o shared/file -- touch theirs/ran
+	assert_output_has 'it belongs to another user, in a sticky directory'
+	[ ! -e theirs/ran ]
+}

@@ -277,3 +277,19 @@ is_refused()
 		exit(tool.returncode)
 	END
 }
+
+@test "streams: show exits with 1 if the output that it is asked for does not exist" {
+	runbook <<<'once step a --value -c "echo partial; false"'
+	call 1
+	assert_no_output -1 once show r
+	assert_no_output -1 once show r a
+	assert_no_output -1 once k -- once show k # while it is running
+}
+
+@test "streams: a replay and show exit with 74 if they cannot write the stored standard error" {
+	once k -c 'echo warning >&2'
+	once r -- once step a -- true
+	run -74 sh -c 'once k -c "echo warning >&2" 2>/dev/full'
+	run -74 sh -c 'once show k 2>/dev/full'
+	run -74 sh -c 'once show r a 2>/dev/full'
+}

@@ -438,3 +438,12 @@ start_watch()
 	assert_status 77
 	assert_stderr_has 'cannot read password_file'
 }
+
+@test "redis store: once does not start a command while the store is recovering" {
+	redis_start
+	paxosctl failover-wait -s "$STORE" -t 60s 1h
+	redis_restart primary
+	run -69 once -s "$STORE" --store-timeout 60s --no-wait k -- touch ran
+	assert_output_has 'k: not run: '
+	[ ! -e ran ]
+}
