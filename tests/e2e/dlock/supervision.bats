@@ -381,3 +381,11 @@ print(subprocess.call(sys.argv[1:], close_fds=False), file=open("end", "w"))' \
 	run -69 "${failing[@]}" dlock guard seen 5 -- touch ran
 	[ ! -e ran ]
 }
+
+@test "dlock: guard runs nothing unless the name of its new file is durable" {
+	needs_strace
+	mkdir state
+	run -74 strace -o trace -P "$(realpath state)" -e trace=fsync,fdatasync \
+		-e inject=fsync,fdatasync:error=EIO dlock guard state/seen 5 -- touch ran
+	[ ! -e ran ]
+}

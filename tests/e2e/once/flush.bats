@@ -68,6 +68,13 @@ start_call()
 	assert_file_is log ran
 }
 
+@test "a flush that is killed after a signal does not let the call succeed" {
+	hold_clock_until never start_call k -- true
+	kill -TERM "$pid"
+	kill -KILL "$(<hung)"
+	assert_job_status "$pid" 120
+}
+
 @test "a mark whose flush is killed is not stored" {
 	run -1 once --no-sync k -- once step a -- false
 	start_call mark k a --note checked

@@ -172,3 +172,20 @@ static void test_run_store__a_mark_takes_the_run_from_a_call_that_seems_dead(voi
 	assert_int_equal(save(&w, step), WRITE_RUN_CHANGED);
 	close_world(&w);
 }
+
+static void test_run_store__a_mark_does_not_overwrite_a_step_that_has_changed(void **state)
+{
+	struct world w;
+	uint32_t step;
+
+	(void)state;
+	open_world(&w);
+	step = arrive(&w, "a", true);
+	assert_int_equal(save(&w, step), WRITE_DONE);
+	assert_int_equal(state_of(&w, "a"), STEP_WAITING);
+	once_run_begin_event(&w.own, step, STEP_EVENT_ATTEMPT, 2);
+	assert_int_equal(save(&w, step), WRITE_DONE);
+	assert_int_equal(runbook_mark(&w.other.rules, step, true).action, RUNBOOK_PROCEED);
+	assert_int_equal(run_repair_mark(&w.other, step, "approved", NULL), EXIT_RETRY);
+	close_world(&w);
+}
