@@ -280,4 +280,9 @@ make_collision()
 	ckcheck update --hmac - W p <p/key
 	run -1 grep p/key S T U V W
 	ckcheck audit --hmac p/key U p
+	# Unlike the manifest, the key has no sidecars.
+	echo b >p/key.previous
+	run -1 ckcheck audit --hmac p/key U p
+	ckcheck update --hmac p/key U p
+	grep p/key.previous U
 }

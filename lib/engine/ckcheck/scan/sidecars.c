@@ -28,6 +28,15 @@ enum {
 	HEAD_BYTES = 16
 };
 
+static const struct sidecar_file *find(const struct sidecars *sidecars, const struct stat *st)
+{
+	for (unsigned i = 0; i < sidecars->count; i++)
+		if (sidecars->items[i].inode == st->st_ino &&
+		    sidecars->items[i].device == st->st_dev)
+			return &sidecars->items[i];
+	return NULL;
+}
+
 static void add(struct sidecars *sidecars, const struct stat *st)
 {
 	if (sidecars->count == SIDECARS_MAX || sidecars_has(sidecars, st))
@@ -46,12 +55,16 @@ void sidecars_add(struct sidecars *sidecars, const char *path)
 
 void sidecars_add_key(struct sidecars *sidecars, const char *path)
 {
+	const unsigned index = sidecars->count;
+
 	if (path == NULL)
 		return;
 	if (strcmp(path, "-") == 0)
 		sidecars_add_fd(sidecars, STDIN_FILENO);
 	else
 		sidecars_add(sidecars, path);
+	if (sidecars->count > index)
+		sidecars->items[index].is_key = true;
 }
 
 void sidecars_add_fd(struct sidecars *sidecars, int fd)
@@ -122,16 +135,16 @@ static bool is_named(const struct sidecars *sidecars, const char *path, struct s
 	return false;
 }
 
-/* Return whether `path` without its last `cut` bytes names a regular file that was added. */
+/* Return whether `path` without its last `cut` bytes names an added regular file, but no key. */
 static bool has_stem(const struct sidecars *sidecars, const char *path, size_t cut)
 {
 	char *stem = mem_copy(path, strlen(path) - cut);
 	struct stat st;
-	bool has = subtree_stat(&subtree_own, stem, &st) == 0 && S_ISREG(st.st_mode) &&
-		   sidecars_has(sidecars, &st);
+	const bool is_file = subtree_stat(&subtree_own, stem, &st) == 0 && S_ISREG(st.st_mode);
+	const struct sidecar_file *file = is_file ? find(sidecars, &st) : NULL;
 
 	mem_free(stem);
-	return has;
+	return file != NULL && !file->is_key;
 }
 
 bool sidecars_has_name(const struct sidecars *sidecars, const char *path)
@@ -168,11 +181,7 @@ bool sidecars_is_temporary(const char *name)
 
 bool sidecars_has(const struct sidecars *sidecars, const struct stat *st)
 {
-	for (unsigned i = 0; i < sidecars->count; i++)
-		if (sidecars->items[i].inode == st->st_ino &&
-		    sidecars->items[i].device == st->st_dev)
-			return true;
-	return false;
+	return find(sidecars, st) != NULL;
 }
 
 int sidecars_check_state(const char *path, const char *head)

@@ -18,9 +18,10 @@ enum {
 };
 
 struct sidecars {
-	struct {
+	struct sidecar_file {
 		dev_t device;
 		ino_t inode;
+		bool is_key; /* it has no sidecars of its own */
 	} items[SIDECARS_MAX]; /* private, like all fields */
 	struct sidecar_name {
 		dev_t device; /* with inode: identifies the directory */
@@ -73,7 +74,7 @@ void sidecars_add_state(struct sidecars *sidecars, const char *state);
  * Return whether a walk must skip `path` because of its name. Such a name is one of these:
  *
  * - that of an added manifest or state file;
- * - that of any added file, followed by the suffix of a sidecar.
+ * - that of any added file other than a key, followed by the suffix of a sidecar.
  */
 bool sidecars_has_name(const struct sidecars *sidecars, const char *path);
 
