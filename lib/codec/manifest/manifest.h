@@ -48,7 +48,7 @@ struct manifest_reader {
 	bool is_release; /* output: the manifest is a Debian Release file */
 	bool is_empty_share; /* output: the only record so far is MANIFEST_EMPTY_SHARE */
 	bool has_fields; /* private: the manifest starts with a field of a Release file */
-	char field[24]; /* private: the name of the current field, truncated */
+	char field[24]; /* private: the current field, truncated, if it may list files; else "" */
 	bool has_begun; /* private: the first record has been read */
 	bool has_entry; /* private: an entry was seen */
 	bool is_hashdeep, is_sfv, is_print_md; /* private */

@@ -19,7 +19,7 @@ static const char *const first_fields[] = {
 	"Acquire-By-Hash", "Architecture", "Architectures", "Archive", "ButAutomaticUpgrades",
 	"Codename",        "Component",    "Components",    "Date",    "Description",
 	"Label",           "NotAutomatic", "Origin",        "Suite",   "Valid-Until",
-	"Version",
+	"Version",         "Signed-By",
 };
 
 /* Return the algorithm of a field that lists files, or DIGEST_COUNT for any other field. */
@@ -75,26 +75,15 @@ static bool parse_entry(struct span line, struct manifest_entry *e)
 	return e->name.len > 0;
 }
 
-/* Return whether a line starts with "HEX", "ALG:HEX" or "ALG (", and is no Release entry. */
-static bool is_other_entry(struct span line)
+/* Return whether a line has its place in a Release file, however another format would read it. */
+static bool is_standard(const struct manifest_reader *r, struct span line)
 {
-	const struct span field = field_of(line);
-	const size_t open_paren = span_find(line, '(');
-	struct span rest = line, digits;
 	struct manifest_entry entry;
 
-	if (open_paren < line.len &&
-	    manifest_alg_of_tag(span_trim(span_of(line.data, open_paren))) != 0)
-		return true;
-	if (parse_entry(line, &entry) || !span_word(&rest, &digits))
-		return false;
-	if (manifest_alg_of_tag(field) != 0)
-		digits = span_from(digits, field.len + 1);
-	return span_trim(rest).len > 0 && manifest_digest_parse(digits, &entry) &&
-	       entry.digest_size >= digest_alg(DIGEST_MD5)->size;
+	return starts_release(line) || (r->field[0] != '\0' && parse_entry(line, &entry));
 }
 
-bool manifest_release_skip(struct manifest_reader *r, struct span line)
+bool manifest_release_skip(struct manifest_reader *r, struct span line, bool is_entry)
 {
 	struct manifest_entry entry;
 	struct span field;
@@ -106,22 +95,26 @@ bool manifest_release_skip(struct manifest_reader *r, struct span line)
 		if (!starts_release(line))
 			return false; /* not one of the standard fields */
 	}
-	if (!r->is_release && (r->has_entry || is_other_entry(line)))
+	if (!r->is_release && r->has_entry)
 		return false; /* the fields were only a preamble of another format */
+	if (is_entry && !is_standard(r, line))
+		return false;
 	r->has_fields = true;
 	field = field_of(line);
-	if (field.len > 0) { /* a new field starts; remember its name */
+	if (field.len > 0) { /* a new field starts */
 		memset(r->field, 0, sizeof(r->field));
+		if (span_trim(span_from(line, field.len + 1)).len > 0)
+			return true;
+		/* A field such as "SHA256:" with nothing after the colon starts a list of files. */
 		memcpy(r->field, field.data,
 		       field.len < sizeof(r->field) ? field.len : sizeof(r->field) - 1);
-		/* A field such as "SHA256:" with nothing after the colon starts a list of files. */
-		r->is_release |= alg_of_field(field) != DIGEST_COUNT &&
-				 span_trim(span_from(line, field.len + 1)).len == 0;
+		r->is_release |= alg_of_field(field) != DIGEST_COUNT;
 		return true;
 	}
 	if (!is_continuation(line))
 		return false; /* neither a field nor a part of one */
-	/* The line continues the field r->field. */
+	if (r->field[0] == '\0')
+		return true; /* it continues the text of a field */
 	id = alg_of_field(span_str(r->field)); /* DIGEST_COUNT if it names no known algorithm */
 	/* "apt-ftparchive release . >Release" lists its own incomplete output. */
 	if (r->is_release && span_ends(line, SPAN_LITERAL(" Release")))
@@ -148,6 +141,8 @@ const char *manifest_release_read(const struct manifest_reader *r, struct span l
 
 	if (!parse_entry(line, e))
 		return "not a field or a checksum line of a Release file";
+	if (r->field[0] == '\0')
+		return "a checksum line outside a list of files";
 	if (id == DIGEST_COUNT) { /* the current field's name is not a known algorithm */
 		e->is_unsupported = true;
 		buf_reset(names);

@@ -17,8 +17,11 @@
  * verification: metadata, an entry for the Release file itself, or one for an algorithm other than
  * the requested one. Call this for every line that is not empty or a comment. It sets
  * reader->is_release at the first list of files.
+ *
+ * `is_entry` says that the line parses as an entry of another format. Such a line is never skipped,
+ * unless it is a standard field, such as "Version: 20240101", or belongs to a list of files.
  */
-bool manifest_release_skip(struct manifest_reader *reader, struct span line);
+bool manifest_release_skip(struct manifest_reader *reader, struct span line, bool is_entry);
 
 /*
  * Parse a line that was not skipped. Return NULL on success, or an error message, which may be

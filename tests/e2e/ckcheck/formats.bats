@@ -423,6 +423,23 @@ corrupt()
 		assert_status 1
 		assert_output_is $'FAILED\tb\nOK\ta'
 	done
+	cp b '1 b'
+	for entry in " \\$line" " b ${line%% *}" "x: b ${line%% *}" " ${line%% *}  1 b" \
+		" $(md5sum b)"; do
+		echo "$entry"
+		printf '%s\n' 'Version: 1' "$entry" "$(sha256sum a)" >S
+		run ! ckcheck check -a sha256 S
+	done
+}
+
+@test "ckcheck: of a Release file, only a standard field may resemble a checksum line" {
+	echo a >a
+	digest=$(sha256sum a | cut -c 1-64)
+	printf '%s\n' 'Origin: x' 'Version: 20240101' "Signed-By: ${digest:0:40}" 'X-Other: y' \
+		SHA256: " $digest 2 a" >Release
+	run -0 ckcheck check Release
+	echo "sha256:$digest  missing" >>Release
+	run ! ckcheck check Release
 }
 
 @test "ckcheck: a comment with the wrong terminator hides no checksum lines" {
