@@ -147,3 +147,49 @@ update()
 		fi
 	done
 }
+
+@test "ckcheck update: an update of one directory keeps the lost lines of the others" {
+	for protect in '' --protect=20%; do
+		for operand in p/sub ''; do
+			echo "$protect $operand"
+			rm -rf p good S*
+			make_archive $protect
+			mkdir p/sub
+			echo new >p/sub/a
+			ckcheck update -q $protect S p
+			sed -i '5,$d' S
+			rot p/6
+			rm p/7
+			run ckcheck update -q $protect --exclude 8 S $operand
+			assert_output_has p/6
+			sha256sum good/6 | sed s/good/p/ | grep -Fxf - S
+			run -1 grep 'p/[78]' S
+		done
+	done
+}
+
+@test "ckcheck scrub: rot in a manifest that was edited by hand is detected" {
+	make_archive
+	echo '# a note' >>S
+	ckcheck scrub -q S
+	keep_mtime S sed -i 's,p/3,p/x,' S
+	run -65 ckcheck scrub -q S
+	run -65 ckcheck update -q S p
+}
+
+@test "ckcheck update: lost lines outlast an update that names another root or spelling" {
+	make_archive
+	mkdir q
+	echo new >q/a
+	ckcheck update -q S q
+	echo new >q/b
+	ckcheck update -q S q
+	sed -i '/ p\//d' S
+	rot p/6
+	ckcheck scrub -q S
+	run -77 --separate-stderr ckcheck update -q S q
+	assert_stderr_has 'has lost the line of p/1'
+	run -0 ckcheck update -q --dry-run --exclude p/ S q
+	run -1 --separate-stderr ckcheck update -q S "$PWD/p"
+	assert_output_has $'FAILED\tp/6'
+}

@@ -2,8 +2,8 @@
  * Restores lines that a manifest has lost, for example by truncation, from an earlier copy of the
  * manifest during `ckcheck update`.
  *
- * A lost line is restored only when the directory walk finds its file. A user can therefore still
- * drop a file from the archive by deleting its line and excluding the file from the walk.
+ * A lost line is restored only if its file exists and is not excluded. A user can therefore still
+ * drop a file from the archive by deleting its line and excluding the file from the next update.
  */
 #include "engine/ckcheck/update/former.h"
 
@@ -13,8 +13,11 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "engine/ckcheck/manifest/entry_name.h"
 #include "engine/ckcheck/manifest/line_birth.h"
+#include "engine/ckcheck/scan/path_aliases.h"
 #include "engine/ckcheck/scan/subtree.h"
+#include "engine/ckcheck/scan/walk.h"
 #include "os/fd.h"
 #include "os/log.h"
 
@@ -70,13 +73,13 @@ void former_load(struct update *u)
 
 	/*
 	 * Use the backup copy if it may exist, and otherwise MANIFEST.previous. Either is needed
-	 * only if another program has changed the manifest. That shows in a state that was saved
-	 * for other contents: the current state (is_foreign), or the backup of the state.
+	 * only if another program has changed the manifest. That shows in the state, or in a backup
+	 * of the state that was saved for other contents.
 	 */
 	if (r == 0 || subtree_is_unknown(r)) {
-		if (edit->is_foreign || is_other_version(edit, state_copy))
+		if (edit->history.may_lack_lines != 0 || is_other_version(edit, state_copy))
 			load(u, copy, state_copy);
-	} else if (edit->is_foreign) {
+	} else if (edit->history.may_lack_lines != 0) {
 		load(u, previous, edit->state);
 	}
 	mem_free(copy);
@@ -105,6 +108,60 @@ static const struct manifest_edit_line *find_next(const struct update *u,
 static uint32_t alg_of(const struct update *u, const struct manifest_edit_line *old)
 {
 	return old->has_extra ? 0 : manifest_edit_alg_of(&u->former, old);
+}
+
+static bool is_walked(const char *name, struct opt_operands directories)
+{
+	struct path_aliases aliases;
+
+	for (size_t d = 0; d < directories.count; d++) {
+		path_aliases_find(&aliases, directories.items[d]);
+		for (size_t i = 0; i < aliases.count; i++)
+			if (entry_name_is_within(name, aliases.directories[i]))
+				return true;
+	}
+	return false;
+}
+
+bool former_queue_unwalked(struct update *u, struct opt_operands directories)
+{
+	if (u->lines.history.may_lack_lines == 0)
+		return true; /* any difference from a stale backup copy is the work of updates */
+	for (size_t i = 0; i < u->former.count; i++) {
+		const struct manifest_edit_line *old = &u->former.items[i];
+		struct stat st;
+
+		if (old->name == NULL || old->first != i || old->is_symlink)
+			continue;
+		if (manifest_edit_find(&u->lines, path_strip_dot(old->name)) != NULL ||
+		    is_walked(old->name, directories) ||
+		    walk_excludes(&u->config->check.limits, ".", old->name))
+			continue;
+		if (subtree_stat_regular(&u->lines.tree, old->name, &st) == 0) {
+			buf_add(&u->unlisted, span_of(old->name, strlen(old->name) + 1));
+		} else if (subtree_root_depth(&u->lines.tree, old->name) < 0 &&
+			   subtree_has(&subtree_own, old->name)) {
+			log_error_hint(LOG_TEXT("%s has lost the line of %s, which is outside the "
+						"directories that were named",
+						u->lines.name, old->name),
+				       "run update once with its directory as an operand, or drop "
+				       "the file with --exclude");
+			return false;
+		}
+	}
+	return true;
+}
+
+const char *former_spelling(struct update *u, const char *path)
+{
+	for (size_t i = 0; i < u->directory.count && u->former.count > 0; i++) {
+		const struct manifest_edit_line *old =
+			find_first(u, path_aliases_name(&u->directory, i, path));
+
+		if (old != NULL)
+			return i == 0 ? path : old->name;
+	}
+	return path;
 }
 
 bool former_relist(struct update *u, struct span name)

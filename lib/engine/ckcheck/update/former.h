@@ -7,6 +7,12 @@
  *
  * - the backup copy in the recovery directory, if it is a different version of the manifest;
  * - MANIFEST.previous, if there is no backup copy and another program has changed the manifest.
+ *
+ * The invariant is that a change by another program stays known until an update has taken back the
+ * lost lines of the whole tree. The state always identifies the manifest as it was last seen, which
+ * reveals rot, so the change is recorded separately, in history.may_lack_lines. Only an update that
+ * finishes clears that flag. It may also replace the former manifest, so it must take back the
+ * lines outside its directories too.
  */
 #ifndef ENGINE_CKCHECK_UPDATE_FORMER_H
 #define ENGINE_CKCHECK_UPDATE_FORMER_H
@@ -16,6 +22,15 @@
 /* Load u->former if it is needed. An error is logged, and does not stop the update. */
 void former_load(struct update *u);
 void former_release(struct update *u);
+
+/*
+ * Add to u->unlisted the files outside the walked directories whose lines have been lost. Return
+ * false, after logging, if such a file is outside the tree, where the update may not read it.
+ */
+bool former_queue_unwalked(struct update *u, struct opt_operands directories);
+
+/* Return the former manifest's name for a file that the current walk has found, or else `path`. */
+const char *former_spelling(struct update *u, const char *path);
 
 /*
  * Append the former lines of an unlisted file as LINE_PENDING, and return whether there were any.
