@@ -14,7 +14,8 @@
 
 #include "base/banned.h"
 
-static const struct span endless = { "", 1 }; /* a single NUL: the end of an unbounded range */
+static const struct span no_upper_bound = { "",
+					    1 }; /* a single NUL: the end of an unbounded range */
 
 bool kv_auth_is_root(const struct kv *kv, const struct kv_caller *caller)
 {
@@ -53,8 +54,8 @@ static struct span permitted_end(const struct kv *kv, const struct kv_user *user
 				continue; /* a permission for a single key */
 			if (!kv_keys_contain(&p->keys, key))
 				continue;
-			if (span_equal(p->keys.end, endless))
-				return endless;
+			if (span_equal(p->keys.end, no_upper_bound))
+				return no_upper_bound;
 			if (span_compare(p->keys.end, furthest) > 0)
 				furthest = p->keys.end;
 		}
@@ -62,6 +63,7 @@ static struct span permitted_end(const struct kv *kv, const struct kv_user *user
 	return furthest;
 }
 
+/* Return whether any permission of the user's roles allows this access to a single key. */
 static bool may_key(const struct kv *kv, const struct kv_user *user, enum kv_access access,
 		    struct span key)
 {
@@ -77,10 +79,7 @@ static bool may_key(const struct kv *kv, const struct kv_user *user, enum kv_acc
 	return false;
 }
 
-/*
- * Check the range against the user's permissions. `endless` is the end of a range that has no upper
- * bound.
- */
+/* Check the range against the permissions of all the user's roles together. */
 bool kv_auth_may(const struct kv *kv, const struct kv_caller *caller, enum kv_access access,
 		 const struct kv_keys *keys)
 {
@@ -98,15 +97,18 @@ bool kv_auth_may(const struct kv *kv, const struct kv_caller *caller, enum kv_ac
 		end = permitted_end(kv, user, access, key);
 		if (end.len == 0)
 			return false; /* a gap: no permission contains key */
-		if (span_equal(end, endless))
+		if (span_equal(end, no_upper_bound))
 			return true;
 		assert(span_compare(end, key) > 0);
 		key = end;
-	} while (span_equal(keys->end, endless) || span_compare(key, keys->end) < 0);
+	} while (span_equal(keys->end, no_upper_bound) || span_compare(key, keys->end) < 0);
 	return true;
 }
 
-/* Return the lease's last key, or an empty span if it has none. */
+/*
+ * Return the lease's last key, or an empty span if it has none. kv->attached is sorted by lease ID
+ * and key, so that key's entry precedes the first entry of any higher ID.
+ */
 static struct span last_attached(const struct kv *kv, uint64_t lease)
 {
 	struct kv_number_key id = kv_number_key(lease), next_id = kv_number_key(lease + 1);
@@ -143,7 +145,7 @@ bool kv_auth_may_lease(const struct kv *kv, const struct kv_caller *caller, uint
 			return false;
 		allowed_to = permitted_end(kv, user, KV_ACCESS_WRITE, keys.key);
 		/* One permission usually covers all the keys, which saves visiting them. */
-		if (span_equal(allowed_to, endless) ||
+		if (span_equal(allowed_to, no_upper_bound) ||
 		    span_compare(last_attached(kv, lease), allowed_to) < 0)
 			return true;
 	}
@@ -211,6 +213,10 @@ static bool has_new_lease(const struct kv_program *program, size_t op)
 	return true;
 }
 
+/*
+ * Return true if the caller may run a program: all its comparisons, the operations of both
+ * branches, and the leases of its puts. *last receives the last permission that was checked.
+ */
 static bool may_program(const struct kv *kv, const struct kv_caller *caller,
 			const struct kv_program *program, struct kv_denial *last)
 {

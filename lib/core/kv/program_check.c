@@ -113,25 +113,25 @@ static int compare_put_keys(const void *a, const void *b)
 }
 
 /* The puts of a key are in preorder, so if any two can both run, two neighbors can. */
-static bool has_duplicate_put(const struct kv_program *p, const struct put_key *put_key,
+static bool has_duplicate_put(const struct kv_program *p, const struct put_key *sorted_puts,
 			      size_t count)
 {
 	for (size_t i = 1; i < count; i++)
-		if (span_equal(put_key[i - 1].key, put_key[i].key) &&
-		    !are_exclusive(p, put_key[i - 1].op, put_key[i].op))
+		if (span_equal(sorted_puts[i - 1].key, sorted_puts[i].key) &&
+		    !are_exclusive(p, sorted_puts[i - 1].op, sorted_puts[i].op))
 			return true;
 	return false;
 }
 
 /* Return the index of the first put whose key is not less than key. */
-static size_t lower_bound(const struct put_key *put_key, size_t count, struct span key)
+static size_t lower_bound(const struct put_key *sorted_puts, size_t count, struct span key)
 {
 	size_t low = 0;
 
 	while (low < count) {
 		size_t middle = (low + count) / 2;
 
-		if (span_compare(put_key[middle].key, key) < 0)
+		if (span_compare(sorted_puts[middle].key, key) < 0)
 			low = middle + 1;
 		else
 			count = middle;
@@ -167,19 +167,21 @@ static enum kv_error check_deletes(const struct kv_program *p, const struct put_
 	return KV_OK;
 }
 
+/* Check that no run of the program can put a key twice, or both put and delete it. */
 static enum kv_error check_duplicates(const struct kv_program *p)
 {
-	struct put_key *put_key = mem_zalloc(p->op_count, sizeof(*put_key));
+	struct put_key *sorted_puts = mem_zalloc(p->op_count, sizeof(*sorted_puts));
 	size_t count = 0;
 	enum kv_error error;
 
 	for (uint32_t i = 0; i < p->op_count; i++)
 		if (p->ops[i].type == KV_OP_PUT)
-			put_key[count++] = (struct put_key){ .key = p->ops[i].put.key, .op = i };
-	qsort(put_key, count, sizeof(put_key[0]), compare_put_keys);
-	error = has_duplicate_put(p, put_key, count) ? KV_ERR_DUPLICATE_KEY
-						     : check_deletes(p, put_key, count);
-	mem_free(put_key);
+			sorted_puts[count++] =
+				(struct put_key){ .key = p->ops[i].put.key, .op = i };
+	qsort(sorted_puts, count, sizeof(sorted_puts[0]), compare_put_keys);
+	error = has_duplicate_put(p, sorted_puts, count) ? KV_ERR_DUPLICATE_KEY
+							 : check_deletes(p, sorted_puts, count);
+	mem_free(sorted_puts);
 	return error;
 }
 

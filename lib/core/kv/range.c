@@ -135,18 +135,18 @@ static struct span sort_key_of(struct kv_cursor *cursor, const struct kv_record 
 	char number[sizeof(uint64_t)];
 	struct wire_writer w = wire_writer(number, sizeof(number));
 	bool is_descending = cursor->range.order == KV_SORT_DESCEND;
-	struct buf *b = &cursor->sort_key;
+	struct buf *sort_key = &cursor->sort_key;
 
-	buf_reset(b);
+	buf_reset(sort_key);
 	/* Sort keys are compared bytewise, so inverting all bits gives descending order. */
 	wire_put_u64(&w,
 		     number_of(cursor->range.target, record) ^ (is_descending ? UINT64_MAX : 0));
 	if (cursor->range.target == KV_SORT_VALUE)
-		add_value(b, kv_record_value(record), is_descending ? UINT8_MAX : 0);
+		add_value(sort_key, kv_record_value(record), is_descending ? UINT8_MAX : 0);
 	else
-		buf_add(b, span_of(number, w.used));
-	buf_add(b, kv_record_key(record));
-	return buf_span(b);
+		buf_add(sort_key, span_of(number, w.used));
+	buf_add(sort_key, kv_record_key(record));
+	return buf_span(sort_key);
 }
 
 static void remove_sorted(struct kv_cursor *cursor, struct tree_node *sort_key)
@@ -195,13 +195,13 @@ static const struct tree_node *find_node(const struct kv *kv, const struct kv_cu
 static void read_sorted(const struct kv *kv, struct kv_cursor *cursor, struct kv_work *work,
 			struct kv_reply *reply)
 {
-	struct tree_node *sort_key = tree_first(&cursor->sorted);
+	struct tree_node *first = tree_first(&cursor->sorted);
 
-	for (; sort_key != NULL && work->left > 0; sort_key = tree_first(&cursor->sorted)) {
+	for (; first != NULL && work->left > 0; first = tree_first(&cursor->sorted)) {
 		/* A sort key ends with the item's key, whose length is the node's value. */
-		struct span bytes = tree_key(sort_key);
-		size_t key_size = (uintptr_t)sort_key->value;
-		struct span key = span_from(bytes, bytes.len - key_size);
+		struct span sort_key = tree_key(first);
+		size_t key_size = (uintptr_t)first->value;
+		struct span key = span_from(sort_key, sort_key.len - key_size);
 		const struct tree_node *node = find_node(kv, cursor, key);
 		const struct kv_record *record =
 			node == NULL ? NULL : record_of(&cursor->range, node);
@@ -210,9 +210,9 @@ static void read_sorted(const struct kv *kv, struct kv_cursor *cursor, struct kv
 			(void)kv_work_visit(work, node); /* the loop checks the budget */
 			add_item(&cursor->range, record, work, reply);
 		}
-		remove_sorted(cursor, sort_key);
+		remove_sorted(cursor, first);
 	}
-	cursor->is_done = sort_key == NULL;
+	cursor->is_done = first == NULL;
 }
 
 /* --- Reading. */
@@ -273,7 +273,10 @@ static const struct tree_node *first_node(const struct tree *keys, const struct 
 	return after == NULL ? tree_last(keys) : tree_prev(after);
 }
 
-/* Make the next piece start at node. The key is copied, because the node may be removed. */
+/*
+ * Narrow the cursor's range so that the next piece starts at node: move the start of the range, or
+ * its end in a reverse scan. The key is copied, because the node may be removed.
+ */
 static void resume_at(struct kv_cursor *cursor, const struct tree_node *node)
 {
 	cursor->is_done = false;
@@ -300,8 +303,7 @@ static const struct tree_node *next_node(const struct tree_node **stored,
 
 	if (*stored != NULL && *copy != NULL) {
 		int order = span_compare(tree_key(*stored), tree_key(*copy));
-		/* The lower key comes first, or the higher key in a reverse scan. */
-		bool is_stored_first = (order > 0) == is_reverse;
+		bool is_stored_first = is_reverse ? order > 0 : order <= 0;
 
 		/* For the same key, skip the stored node: the copy has the needed version. */
 		if (order == 0)
@@ -336,6 +338,7 @@ static void count_keys(const struct kv *kv, struct kv_cursor *cursor, const stru
 	resume_at(cursor, node); /* narrows range->keys to the part that is still to be counted */
 	cursor->count += count_live(kv, &range->keys);
 	for (;; node = is_reverse ? tree_prev(node) : tree_next(node)) {
+		/* Skip to the next key that was created or deleted after that revision. */
 		node = tree_seek_newer(&kv->keys, node, revision_of(range), is_reverse);
 		if (node == NULL || !kv_keys_contain(&range->keys, tree_key(node)))
 			break;

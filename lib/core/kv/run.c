@@ -49,28 +49,28 @@ static uint64_t cost_of(const struct kv_compare *c, const struct kv_record *reco
  * Return whether a comparison holds for every key in its range. If the range has no keys, numbers
  * count as 0 and a value comparison is false. The result is also false if the work budget runs out.
  */
-static bool holds(const struct kv *kv, const struct kv_compare *c, struct kv_work *work)
+static bool holds(const struct kv *kv, const struct kv_compare *compare, struct kv_work *work)
 {
-	const struct tree_node *node = tree_first_from(&kv->keys, c->keys.key);
+	const struct tree_node *node = tree_first_from(&kv->keys, compare->keys.key);
 	bool has_live_key = false;
 
-	for (; node != NULL && kv_keys_end_after(&c->keys, tree_key(node));
+	for (; node != NULL && kv_keys_end_after(&compare->keys, tree_key(node));
 	     node = tree_next(node)) {
 		const struct kv_record *record = kv_history_newest(node);
 		struct kv_item item;
 
 		if (record == NULL)
 			continue; /* the key is compacted, and only an open snapshot retains it */
-		if (!kv_work_visit(work, node) || !kv_work_spend(work, cost_of(c, record)))
+		if (!kv_work_visit(work, node) || !kv_work_spend(work, cost_of(compare, record)))
 			return false;
 		if (kv_record_is_deletion(record))
 			continue;
 		item = kv_item_of(record);
-		if (!kv_compare_holds(c, &item))
+		if (!kv_compare_holds(compare, &item))
 			return false;
 		has_live_key = true;
 	}
-	return has_live_key || kv_compare_holds(c, NULL);
+	return has_live_key || kv_compare_holds(compare, NULL);
 }
 
 static bool all_hold(const struct kv *kv, const struct kv_program *p, const struct kv_txn *txn,
@@ -266,9 +266,8 @@ uint64_t kv_copied_bytes(const struct kv *kv, const struct kv_program *program)
 
 	for (size_t i = 0; i < program->op_count; i++) {
 		const struct kv_op *op = &program->ops[i];
-		const struct kv_record *record = op->type == KV_OP_PUT && op->put.ignores_value
-							 ? find_live(kv, op->put.key)
-							 : NULL;
+		bool keeps_value = op->type == KV_OP_PUT && op->put.ignores_value;
+		const struct kv_record *record = keeps_value ? find_live(kv, op->put.key) : NULL;
 
 		if (record != NULL)
 			bytes += record->value_size;

@@ -106,27 +106,29 @@ static uint32_t lower_bound(const struct kv_session *s, uint64_t sequence)
 }
 
 /* Insert a copy of an encoded reply into the session's results, in order of sequence number. */
-static void add_result(struct kv *kv, struct kv_session *s, uint64_t sequence, struct span bytes)
+static void add_result(struct kv *kv, struct kv_session *session, uint64_t sequence,
+		       struct span bytes)
 {
-	uint32_t i = lower_bound(s, sequence);
-	struct kv_session_result *r;
+	uint32_t i = lower_bound(session, sequence);
+	struct kv_session_result *result;
 
-	assert(s->count <= LIMIT_KV_SESSION_RESULTS);
-	assert(i == s->count || s->results[i].sequence > sequence);
-	if (s->count == s->cap) {
-		s->cap = s->cap == 0 ? 1 : s->cap * 2;
-		s->results = mem_resize(s->results, s->cap, sizeof(*s->results));
+	assert(session->count <= LIMIT_KV_SESSION_RESULTS);
+	assert(i == session->count || session->results[i].sequence > sequence);
+	if (session->count == session->cap) {
+		session->cap = session->cap == 0 ? 1 : session->cap * 2;
+		session->results =
+			mem_resize(session->results, session->cap, sizeof(*session->results));
 	}
-	r = &s->results[i];
-	memmove(r + 1, r, (s->count - i) * sizeof(*r));
-	*r = (struct kv_session_result){
+	result = &session->results[i];
+	memmove(result + 1, result, (session->count - i) * sizeof(*result));
+	*result = (struct kv_session_result){
 		.sequence = sequence,
 		.size = bytes.len,
 		.bytes = mem_copy(bytes.data, bytes.len),
 	};
-	s->count++;
+	session->count++;
 	kv->session_bytes += bytes.len;
-	kv->items_hash += kv_hash_result(s->client, sequence, bytes);
+	kv->items_hash += kv_hash_result(session->client, sequence, bytes);
 }
 
 struct kv_session *kv_session_restore(struct kv *kv, uint64_t client, uint64_t used_index,
@@ -176,13 +178,16 @@ static void reply_from_cache(const struct kv_session_result *r, struct kv_reply 
 
 bool kv_session_begin(struct kv *kv, const struct kv_entry *entry, struct kv_reply *reply)
 {
-	struct kv_session *s = find(kv, entry->client);
+	struct kv_session *session = find(kv, entry->client);
 	uint32_t i;
 
 	assert(entry->sequence > 0);
 	reply->revision = kv->revision;
-	if (s == NULL) {
-		/* Only request 1 of a client that cannot have been evicted opens a session. */
+	if (session == NULL) {
+		/*
+		 * Only a client's first request opens a session. session_floor is the highest
+		 * evicted client ID, so a client up to that ID may have had a session before.
+		 */
 		if (entry->sequence != 1 || entry->client <= kv->session_floor) {
 			reply->error = KV_ERR_SESSION_EXPIRED;
 			return false;
@@ -192,13 +197,13 @@ bool kv_session_begin(struct kv *kv, const struct kv_entry *entry, struct kv_rep
 		(void)kv_session_restore(kv, entry->client, kv->applied_index, 0); /* cannot fail */
 		return true;
 	}
-	touch(kv, s);
-	i = lower_bound(s, entry->sequence);
-	if (i < s->count && s->results[i].sequence == entry->sequence) {
-		reply_from_cache(&s->results[i], reply);
+	touch(kv, session);
+	i = lower_bound(session, entry->sequence);
+	if (i < session->count && session->results[i].sequence == entry->sequence) {
+		reply_from_cache(&session->results[i], reply);
 		return false;
 	}
-	if (entry->sequence <= s->forgotten) {
+	if (entry->sequence <= session->forgotten) {
 		reply->error = KV_ERR_SEQUENCE_OLD; /* its result may have been evicted */
 		return false;
 	}
@@ -232,16 +237,16 @@ static struct span encode(struct kv *kv, const struct kv_reply *reply)
 
 void kv_session_keep(struct kv *kv, const struct kv_entry *entry, const struct kv_reply *reply)
 {
-	struct kv_session *s = find(kv, entry->client);
+	struct kv_session *session = find(kv, entry->client);
 
-	assert(s != NULL);
-	add_result(kv, s, entry->sequence, encode(kv, reply));
-	if (s->count > LIMIT_KV_SESSION_RESULTS) {
+	assert(session != NULL);
+	add_result(kv, session, entry->sequence, encode(kv, reply));
+	if (session->count > LIMIT_KV_SESSION_RESULTS) {
 		/* Evict the oldest result, and remember its number to reject a late retry. */
-		kv->items_hash -= hash_of(s);
-		s->forgotten = s->results[0].sequence;
-		kv->items_hash += hash_of(s);
-		drop_result(kv, s);
+		kv->items_hash -= hash_of(session);
+		session->forgotten = session->results[0].sequence;
+		kv->items_hash += hash_of(session);
+		drop_result(kv, session);
 	}
 	while (kv->session_bytes > LIMIT_KV_SESSION_BYTES)
 		forget_oldest(kv);

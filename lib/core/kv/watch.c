@@ -78,14 +78,14 @@ static bool is_full(const struct kv_watch *watch, const struct kv_events *events
  * Return false if the event is to be added. sub is the event's position within its revision.
  */
 static bool stop_if_too_large(struct kv_watch *watch, const struct kv_event *event, uint32_t sub,
-			      const struct read_context *r, struct kv_events *events)
+			      const struct read_context *progress, struct kv_events *events)
 {
 	if (watch->bytes_max == 0 || events->bytes + bytes_of(event) <= watch->bytes_max)
 		return false;
 	/* If earlier revisions have events, return only those, and reread this revision later. */
-	if (r->complete_count > 0) {
-		events->count = r->complete_count;
-		events->bytes = r->complete_bytes;
+	if (progress->complete_count > 0) {
+		events->count = progress->complete_count;
+		events->bytes = progress->complete_bytes;
 		return true;
 	}
 	if (!watch->may_fragment)
@@ -105,7 +105,7 @@ static bool stop_if_too_large(struct kv_watch *watch, const struct kv_event *eve
 static bool skip_compacted(const struct kv *kv, struct kv_watch *watch, struct kv_events *events)
 {
 	const struct tree_node *node;
-	const struct kv_record *kept;
+	const struct kv_record *at_compaction;
 
 	if (watch->keys.end.len > 0)
 		return false; /* a range */
@@ -113,17 +113,17 @@ static bool skip_compacted(const struct kv *kv, struct kv_watch *watch, struct k
 	if (watch->next_revision < kv->watch_floor)
 		return false; /* no watch continues across a restore or a requested compaction */
 	node = tree_find(&kv->keys, watch->keys.key);
-	kept = node == NULL ? NULL : kv_history_at(node, kv->compact_revision);
-	if (kept == NULL || kv_record_is_deletion(kept))
+	at_compaction = node == NULL ? NULL : kv_history_at(node, kv->compact_revision);
+	if (at_compaction == NULL || kv_record_is_deletion(at_compaction))
 		return false; /* an absent key */
-	if (kept->mod_revision > watch->next_revision)
+	if (at_compaction->mod_revision > watch->next_revision)
 		return false; /* the key has changed, perhaps more than once */
 	/*
 	 * A change at exactly next_revision is still an event to deliver. This occurs because
 	 * etcd's Go client resumes at, not after, the revision at which it created a watch.
 	 */
-	if (kept->mod_revision == watch->next_revision && wants(watch, kept)) {
-		struct kv_event event = event_of(watch, kept);
+	if (at_compaction->mod_revision == watch->next_revision && wants(watch, at_compaction)) {
+		struct kv_event event = event_of(watch, at_compaction);
 
 		*add_event(events) = event;
 		events->bytes += bytes_of(&event);
@@ -135,7 +135,7 @@ static bool skip_compacted(const struct kv *kv, struct kv_watch *watch, struct k
 
 enum kv_error kv_watch_read(const struct kv *kv, struct kv_watch *watch, struct kv_events *events)
 {
-	struct read_context r = { 0 };
+	struct read_context progress = { 0 };
 
 	assert(watch->next_revision > 0);
 	events->count = events->changes = events->bytes = 0;
@@ -155,8 +155,8 @@ enum kv_error kv_watch_read(const struct kv *kv, struct kv_watch *watch, struct 
 			/* A new revision starts, so the events so far form complete revisions. */
 			watch->next_revision = record->mod_revision;
 			watch->next_sub = 0;
-			r.complete_count = events->count;
-			r.complete_bytes = events->bytes;
+			progress.complete_count = events->count;
+			progress.complete_bytes = events->bytes;
 			if (is_full(watch, events))
 				return KV_OK;
 		}
@@ -164,7 +164,7 @@ enum kv_error kv_watch_read(const struct kv *kv, struct kv_watch *watch, struct 
 		if (!wants(watch, record))
 			continue;
 		event = event_of(watch, record);
-		if (stop_if_too_large(watch, &event, record->sub, &r, events))
+		if (stop_if_too_large(watch, &event, record->sub, &progress, events))
 			return KV_OK;
 		*add_event(events) = event;
 		events->bytes += bytes_of(&event);
