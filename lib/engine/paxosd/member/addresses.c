@@ -62,8 +62,9 @@ void addresses_report(const struct settings *settings, const struct cluster_memb
 /* --- Listening. */
 
 /*
- * --listen-peer alone counts only against a numeric address. With a recorded name, it is the usual
- * way to start without waiting for a name server.
+ * Return whether the options make this member listen away from its recorded address (in self).
+ * --listen-peer is compared only with a numeric address. With a recorded name, that option is the
+ * usual way to start without waiting for a name server.
  */
 static bool listens_elsewhere(const struct settings *settings, const struct cluster_member *self)
 {

@@ -39,12 +39,13 @@ enum {
  */
 static bool may_create_store(const struct settings *settings)
 {
-	const struct paxosd_config *c = settings->config;
-	bool is_plain = c->data == NULL && c->listen_peer == NULL && c->cluster == NULL &&
-			strcmp(settings->name, RUN_NAME) == 0 &&
-			memcmp(c, settings->given, sizeof(*c)) == 0;
+	const struct paxosd_config *config = settings->config;
+	bool has_default_config = config->data == NULL && config->listen_peer == NULL &&
+				  config->cluster == NULL &&
+				  strcmp(settings->name, RUN_NAME) == 0 &&
+				  memcmp(config, settings->given, sizeof(*config)) == 0;
 
-	return settings->is_new || is_plain;
+	return settings->is_new || has_default_config;
 }
 
 /* Choose the identity for a new directory: from the running cluster, or as a new cluster. */
@@ -148,7 +149,10 @@ static bool matches_cluster_option(const struct data_setup *setup, const struct 
 		are_same_members(&first, &settings->members));
 }
 
-/* The list may be edited later, so it must match only to create a cluster or a lost list. */
+/*
+ * Return whether --cluster must match the data directory. The option may be edited later, so it
+ * must match only at a start that is marked as new, or if the stored member list is lost.
+ */
 static bool is_cluster_option_binding(const struct settings *settings)
 {
 	struct cluster_members first;

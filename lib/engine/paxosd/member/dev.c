@@ -79,7 +79,7 @@ static int reserve_address(struct span address, int *fd_out, struct address *out
  * Reserve a member's ports. A new member gets free ports. A member with an existing directory gets
  * its previous ports, because the other members know it by those and the list cannot change.
  */
-static int reserve_ports(struct dev *d, struct dev_member *m, struct err *err)
+static int reserve_ports(struct dev *dev, struct dev_member *member, struct err *err)
 {
 	struct span client = SPAN_LITERAL("127.0.0.1:0"), peer = client;
 	const struct cluster_member *previous = NULL;
@@ -87,31 +87,31 @@ static int reserve_ports(struct dev *d, struct dev_member *m, struct err *err)
 	char text[ADDRESS_TEXT_BYTES];
 	int r;
 
-	if (roster_load(&roster, m->data, NULL) == 0)
-		previous = cluster_members_find(&roster, cluster_member_id(span_str(m->name)));
-	if (previous != NULL && roster.count != d->count)
+	if (roster_load(&roster, member->data, NULL) == 0)
+		previous = cluster_members_find(&roster, cluster_member_id(span_str(member->name)));
+	if (previous != NULL && roster.count != dev->count)
 		return err_set_hinted(err, -EINVAL,
-				      ERR_TEXT("%s contains a cluster of %u member%s", d->dir,
+				      ERR_TEXT("%s contains a cluster of %u member%s", dev->dir,
 					       roster.count, num_plural(roster.count)),
 				      "use --dev %u", roster.count);
 	if (previous != NULL) {
 		client = cluster_member_address(previous->client_urls);
 		peer = cluster_member_address(previous->peer_urls);
 	}
-	r = reserve_address(client, &m->reserved[CLIENT_PORT], &m->client, err);
+	r = reserve_address(client, &member->reserved[CLIENT_PORT], &member->client, err);
 	if (r == 0)
-		r = reserve_address(peer, &m->reserved[PEER_PORT], &m->peer, err);
+		r = reserve_address(peer, &member->reserved[PEER_PORT], &member->peer, err);
 	if (r < 0)
 		return r;
 	/* Append NAME=PEER/CLIENT to the list that the members get as --cluster. */
-	buf_addf(&d->cluster, "%s%s=%s", d->cluster.size == 0 ? "" : ",", m->name,
-		 address_text(&m->peer, text));
-	buf_addf(&d->cluster, "/%s", address_text(&m->client, text));
-	return buf_error(&d->cluster);
+	buf_addf(&dev->cluster, "%s%s=%s", dev->cluster.size == 0 ? "" : ",", member->name,
+		 address_text(&member->peer, text));
+	buf_addf(&dev->cluster, "/%s", address_text(&member->client, text));
+	return buf_error(&dev->cluster);
 }
 
 /* Generate a key, so that other local users cannot impersonate a member. */
-static int make_key(struct dev *d, struct err *err)
+static int make_key(struct dev *dev, struct err *err)
 {
 	struct file_replace file = FILE_REPLACE_INIT;
 	uint8_t key[KEY_BYTES];
@@ -119,8 +119,8 @@ static int make_key(struct dev *d, struct err *err)
 	int r;
 
 	random_fill(key, sizeof(key));
-	(void)snprintf(d->key_file, sizeof(d->key_file), "%s/dev.key", d->dir);
-	r = file_replace_open_secret(&file, d->key_file, err);
+	(void)snprintf(dev->key_file, sizeof(dev->key_file), "%s/dev.key", dev->dir);
+	r = file_replace_open_secret(&file, dev->key_file, err);
 	(void)umask(mask);
 	if (r == 0) {
 		r = fd_write(file.fd, span_of(key, sizeof(key)));
@@ -134,60 +134,60 @@ static int make_key(struct dev *d, struct err *err)
 }
 
 /* Create the cluster's directory, name the members and reserve their ports, and generate a key. */
-static int prepare(struct dev *d, struct err *err)
+static int prepare(struct dev *dev, struct err *err)
 {
-	const char *temp = d->config->temp_dir;
+	const char *temp = dev->config->temp_dir;
 	int r = 0;
 
-	d->is_temporary = d->config->data == NULL;
-	if (d->is_temporary) {
-		(void)snprintf(d->dir, sizeof(d->dir), "%s/paxosd-XXXXXX",
+	dev->is_temporary = dev->config->data == NULL;
+	if (dev->is_temporary) {
+		(void)snprintf(dev->dir, sizeof(dev->dir), "%s/paxosd-XXXXXX",
 			       temp == NULL || temp[0] == '\0' ? "/tmp" : temp);
-		r = mkdtemp(d->dir) == NULL ? -errno : 0;
+		r = mkdtemp(dev->dir) == NULL ? -errno : 0;
 	} else {
-		(void)snprintf(d->dir, sizeof(d->dir), "%s", d->config->data);
-		r = mkdir(d->dir, 0700) < 0 && errno != EEXIST ? -errno : 0;
+		(void)snprintf(dev->dir, sizeof(dev->dir), "%s", dev->config->data);
+		r = mkdir(dev->dir, 0700) < 0 && errno != EEXIST ? -errno : 0;
 	}
 	if (r < 0) {
 		(void)err_set_errno(err, r);
-		if (d->is_temporary)
+		if (dev->is_temporary)
 			(void)err_hint(err, r,
 				       "set TMPDIR to a writable directory, or add --data DIR");
-		return err_wrap(err, r, "cannot create directory %s", d->dir);
+		return err_wrap(err, r, "cannot create directory %s", dev->dir);
 	}
-	for (size_t i = 0; i < d->count && r == 0; i++) {
-		struct dev_member *m = &d->members[i];
+	for (size_t i = 0; i < dev->count && r == 0; i++) {
+		struct dev_member *member = &dev->members[i];
 
-		(void)snprintf(m->name, sizeof(m->name), "n%zu", i + 1);
-		(void)snprintf(m->data, sizeof(m->data), "%s/%s", d->dir, m->name);
-		r = reserve_ports(d, m, err);
+		(void)snprintf(member->name, sizeof(member->name), "n%zu", i + 1);
+		(void)snprintf(member->data, sizeof(member->data), "%s/%s", dev->dir, member->name);
+		r = reserve_ports(dev, member, err);
 	}
-	return r < 0 ? r : make_key(d, err);
+	return r < 0 ? r : make_key(dev, err);
 }
 
 /* Run a member in the child process. This function does not return. */
-static void run_member(struct dev *d, struct dev_member *m, int ready_fd)
+static void run_member(struct dev *dev, struct dev_member *member, int ready_fd)
 {
-	struct paxosd_config config = *d->config;
+	struct paxosd_config config = *dev->config;
 	enum exit_code code = EXIT_USAGE;
 	struct settings settings;
 	struct err err;
 
-	config.name = m->name;
-	config.data = m->data;
-	config.cluster = d->cluster.data;
+	config.name = member->name;
+	config.data = member->data;
+	config.cluster = dev->cluster.data;
 	config.is_new = true;
 	config.daemon.ready_fd = ready_fd;
-	config.dev_key_file = d->key_file;
+	config.dev_key_file = dev->key_file;
 	(void)unsetenv("NOTIFY_SOCKET"); /* one member does not make the cluster ready */
-	(void)prctl(PR_SET_NAME, m->name);
+	(void)prctl(PR_SET_NAME, member->name);
 	if (settings_resolve(&settings, &config, &config, &err) < 0) {
-		log_error_cause(&err, "%s", m->name);
+		log_error_cause(&err, "%s", member->name);
 	} else {
-		settings.clients = (struct address_list){ .count = 1, .all = { m->client } };
+		settings.clients = (struct address_list){ .count = 1, .all = { member->client } };
 		/* Listen even in a single-member cluster, since the port is reserved. */
-		settings.peers = (struct address_list){ .count = 1, .all = { m->peer } };
-		code = member_run(&settings, d->source, d->log);
+		settings.peers = (struct address_list){ .count = 1, .all = { member->peer } };
+		code = member_run(&settings, dev->source, dev->log);
 	}
 	settings_release(&settings);
 	log_queue_flush();
@@ -195,7 +195,7 @@ static void run_member(struct dev *d, struct dev_member *m, int ready_fd)
 }
 
 /* Start a member and wait until it is ready. Return 0, or a negative errno if it failed. */
-static int start(struct dev *d, struct dev_member *m)
+static int start(struct dev *dev, struct dev_member *member)
 {
 	pid_t parent = getpid();
 	sigset_t none;
@@ -205,8 +205,8 @@ static int start(struct dev *d, struct dev_member *m)
 
 	if (pipe(ready_pipe) < 0)
 		return -errno;
-	m->pid = fork();
-	if (m->pid == 0) {
+	member->pid = fork();
+	if (member->pid == 0) {
 		/* Unblock the supervisor's signals, and die together with the supervisor. */
 		sigemptyset(&none);
 		(void)sigprocmask(SIG_SETMASK, &none, NULL);
@@ -214,24 +214,24 @@ static int start(struct dev *d, struct dev_member *m)
 		fd_release(ready_pipe[0]);
 		if (getppid() != parent)
 			_exit(EXIT_IO); /* the parent died before prctl */
-		run_member(d, m, ready_pipe[1]);
+		run_member(dev, member, ready_pipe[1]);
 	}
 	fd_release(ready_pipe[1]); /* so that the read ends if the child exits */
 	/* The member writes to the pipe once it is ready. A negative pid is a failed fork. */
-	read_size = m->pid < 0 ? -EAGAIN : fd_read(ready_pipe[0], &byte, 1);
+	read_size = member->pid < 0 ? -EAGAIN : fd_read(ready_pipe[0], &byte, 1);
 	fd_release(ready_pipe[0]);
 	return read_size == 1 ? 0 : -ECHILD;
 }
 
-static void print_members(const struct dev *d, struct out *out)
+static void print_members(const struct dev *dev, struct out *out)
 {
 	char text[ADDRESS_TEXT_BYTES], line[ADDRESS_TEXT_BYTES + 64];
 
-	for (size_t i = 0; i < d->count; i++) {
-		const struct dev_member *m = &d->members[i];
-		int size = snprintf(line, sizeof(line), "%s\t%s://%s\t%d\n", m->name,
-				    advertise_scheme(d->config), address_text(&m->client, text),
-				    (int)m->pid);
+	for (size_t i = 0; i < dev->count; i++) {
+		const struct dev_member *member = &dev->members[i];
+		int size = snprintf(line, sizeof(line), "%s\t%s://%s\t%d\n", member->name,
+				    advertise_scheme(dev->config),
+				    address_text(&member->client, text), (int)member->pid);
 
 		out_add(out, span_of(line, (size_t)size));
 	}
@@ -239,15 +239,15 @@ static void print_members(const struct dev *d, struct out *out)
 }
 
 /* Reap a member that has died, and return it. Return NULL if there is none. */
-static struct dev_member *reap_member(struct dev *d)
+static struct dev_member *reap_member(struct dev *dev)
 {
 	pid_t pid;
 
 	while ((pid = waitpid(-1, NULL, WNOHANG)) > 0) {
-		for (size_t i = 0; i < d->count; i++) {
-			if (d->members[i].pid == pid) {
-				d->members[i].pid = 0;
-				return &d->members[i];
+		for (size_t i = 0; i < dev->count; i++) {
+			if (dev->members[i].pid == pid) {
+				dev->members[i].pid = 0;
+				return &dev->members[i];
 			}
 		}
 	}
@@ -255,11 +255,11 @@ static struct dev_member *reap_member(struct dev *d)
 }
 
 /* Restart members that die, until this process receives a termination signal. */
-static void supervise_members(struct dev *d, const sigset_t *signals)
+static void supervise_members(struct dev *dev, const sigset_t *signals)
 {
 	const struct timespec restart_delay = { .tv_nsec = REST_MS * 1000000 };
 	sigset_t terminating = *signals;
-	struct dev_member *m;
+	struct dev_member *member;
 
 	sigdelset(&terminating, SIGCHLD);
 	for (;;) {
@@ -270,52 +270,52 @@ static void supervise_members(struct dev *d, const sigset_t *signals)
 		if (signal_number != SIGCHLD)
 			return;
 		/* Members that cannot start keep this loop busy, so it must accept signals too. */
-		while ((m = reap_member(d)) != NULL) {
-			DAEMON_LOG(d->log, WARNING, "dev", "member died", "member", m->name);
+		while ((member = reap_member(dev)) != NULL) {
+			DAEMON_LOG(dev->log, WARNING, "dev", "member died", "member", member->name);
 			if (sigtimedwait(&terminating, NULL, &restart_delay) > 0)
 				return;
-			(void)start(d, m); /* a failure raises SIGCHLD again */
+			(void)start(dev, member); /* a failure raises SIGCHLD again */
 		}
 	}
 }
 
 /* Terminate the members and wait for them, release their ports, and delete temporary data. */
-static void stop_members(struct dev *d)
+static void stop_members(struct dev *dev)
 {
-	for (size_t i = 0; i < d->count; i++)
-		if (d->members[i].pid > 0)
-			(void)kill(d->members[i].pid, SIGTERM);
-	for (size_t i = 0; i < d->count; i++) {
-		struct dev_member *m = &d->members[i];
+	for (size_t i = 0; i < dev->count; i++)
+		if (dev->members[i].pid > 0)
+			(void)kill(dev->members[i].pid, SIGTERM);
+	for (size_t i = 0; i < dev->count; i++) {
+		struct dev_member *member = &dev->members[i];
 
-		if (m->pid > 0)
-			(void)waitpid(m->pid, NULL, 0);
-		fd_release(m->reserved[CLIENT_PORT]);
-		fd_release(m->reserved[PEER_PORT]);
+		if (member->pid > 0)
+			(void)waitpid(member->pid, NULL, 0);
+		fd_release(member->reserved[CLIENT_PORT]);
+		fd_release(member->reserved[PEER_PORT]);
 	}
-	if (d->is_temporary)
-		(void)directory_remove(AT_FDCWD, d->dir); /* leftovers only waste space */
-	buf_release(&d->cluster);
+	if (dev->is_temporary)
+		(void)directory_remove(AT_FDCWD, dev->dir); /* leftovers only waste space */
+	buf_release(&dev->cluster);
 }
 
 enum exit_code dev_run(struct daemon_settings *source, struct daemon_log *log, struct out *out)
 {
 	const struct paxosd_config *config = daemon_settings_values(source);
-	struct dev *d = mem_zalloc(1, sizeof(*d));
+	struct dev *dev = mem_zalloc(1, sizeof(*dev));
 	enum exit_code code = EXIT_YES;
 	struct sigaction hangup;
 	sigset_t signals;
 	struct err err;
 	int r;
 
-	*d = (struct dev){ .config = config,
-			   .source = source,
-			   .log = log,
-			   .count = config->dev_members,
-			   .cluster = BUF_INIT(1 << 16) };
+	*dev = (struct dev){ .config = config,
+			     .source = source,
+			     .log = log,
+			     .count = config->dev_members,
+			     .cluster = BUF_INIT(1 << 16) };
 	/* No sockets hold the members' ports yet. */
-	for (size_t i = 0; i < d->count; i++)
-		d->members[i].reserved[CLIENT_PORT] = d->members[i].reserved[PEER_PORT] = -1;
+	for (size_t i = 0; i < dev->count; i++)
+		dev->members[i].reserved[CLIENT_PORT] = dev->members[i].reserved[PEER_PORT] = -1;
 	/* Block the signals for which supervise_members waits. */
 	sigemptyset(&signals);
 	sigaddset(&signals, SIGTERM);
@@ -324,24 +324,24 @@ enum exit_code dev_run(struct daemon_settings *source, struct daemon_log *log, s
 	if (sigaction(SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler != SIG_IGN)
 		sigaddset(&signals, SIGHUP); /* exit with the terminal, unless under nohup */
 	(void)sigprocmask(SIG_BLOCK, &signals, NULL);
-	r = prepare(d, &err);
+	r = prepare(dev, &err);
 	if (r == 0)
 		daemon_log_open(log, (enum daemon_log_format)config->daemon.log_format);
-	for (size_t i = 0; i < d->count && r == 0; i++) {
-		r = start(d, &d->members[i]);
+	for (size_t i = 0; i < dev->count && r == 0; i++) {
+		r = start(dev, &dev->members[i]);
 		if (r < 0)
-			(void)err_set(&err, r, "member %s did not start", d->members[i].name);
+			(void)err_set(&err, r, "member %s did not start", dev->members[i].name);
 	}
 	if (r == 0) {
-		print_members(d, out);
-		supervise_members(d, &signals);
+		print_members(dev, out);
+		supervise_members(dev, &signals);
 	} else {
 		log_failure(&err);
 		code = r == -EINVAL ? EXIT_USAGE : exit_from_errno(r);
 	}
 	/* A daemon exits normally, even if another SIGINT arrives while it stops. */
 	(void)sigaction(SIGINT, &(struct sigaction){ .sa_handler = SIG_IGN }, NULL);
-	stop_members(d);
-	mem_free(d);
+	stop_members(dev);
+	mem_free(dev);
 	return code;
 }

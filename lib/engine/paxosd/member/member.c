@@ -95,6 +95,10 @@ static const char *name_of(const struct member_context *m, uint64_t id)
 	return found->name[0] != '\0' ? found->name : found->peer_urls; /* not joined yet */
 }
 
+/*
+ * Tell the replica that the link to a peer is up or down. For a new link, also advance this data
+ * directory's generation (its version counter), with which the peer can detect a rollback.
+ */
 static void on_link(void *arg, uint64_t peer, uint64_t session, bool is_up)
 {
 	struct member_context *m = arg;
@@ -318,10 +322,10 @@ static void on_lost(void *arg, uint64_t peer)
 static void advance_generations(struct member_context *m, const struct replica_status *status)
 {
 	struct incarnation_file *file = &m->data.incarnations;
-	bool has_changed = m->log_position != status->commit + status->epoch;
+	bool has_log_changed = m->log_position != status->commit + status->epoch;
 
 	m->log_position = status->commit + status->epoch;
-	for (uint32_t i = 0; i < file->known.count && has_changed; i++)
+	for (uint32_t i = 0; i < file->known.count && has_log_changed; i++)
 		if (peer_is_linked(m->peers, file->known.all[i].peer)) {
 			incarnations_advance(&file->known, file->known.all[i].peer);
 			file->is_dirty = true;
@@ -473,6 +477,7 @@ static void start_shutdown(struct member_context *m)
 	loop_timer_set(m->drain_timer, 0);
 }
 
+/* Handle SIGTERM or SIGINT: hand over the leadership, and start an orderly shutdown. */
 static void on_signal(void *arg)
 {
 	struct member_context *m = arg;
@@ -492,22 +497,23 @@ static void on_signal(void *arg)
 /* --- Membership */
 
 /* Update the peer links to match the membership in the log. */
-static void set_members(struct member_context *m, const struct cluster_members *now)
+static void set_members(struct member_context *m, const struct cluster_members *current)
 {
 	struct cluster_members before = m->members;
 
-	if (memcmp(&before, now, sizeof(before)) == 0)
+	if (memcmp(&before, current, sizeof(before)) == 0)
 		return;
-	m->members = *now;
-	member_metrics_set_members(&m->metrics, now);
+	m->members = *current;
+	member_metrics_set_members(&m->metrics, current);
 	for (uint32_t i = 0; i < before.count; i++)
-		if (cluster_members_find(now, before.all[i].id) == NULL)
+		if (cluster_members_find(current, before.all[i].id) == NULL)
 			peer_net_remove(m->peers, before.all[i].id);
-	for (uint32_t i = 0; i < now->count; i++) {
-		const struct cluster_member *one = &now->all[i];
+	for (uint32_t i = 0; i < current->count; i++) {
+		const struct cluster_member *member = &current->all[i];
 
-		addresses_put(m->settings, one, m->peers);
-		addresses_report(m->settings, cluster_members_find(&before, one->id), one, m->log);
+		addresses_put(m->settings, member, m->peers);
+		addresses_report(m->settings, cluster_members_find(&before, member->id), member,
+				 m->log);
 	}
 }
 
@@ -611,6 +617,11 @@ static int reconfigure_replica(struct member_context *m, const struct paxosd_con
 		err);
 }
 
+static bool has_peer_key(const struct credentials *credentials)
+{
+	return credentials->peers != NULL;
+}
+
 /*
  * Adopt new settings and credentials, after SIGHUP. A reload that fails changes nothing, because
  * reconfiguring the replica is both the last step that can fail and the first step that has an
@@ -626,7 +637,7 @@ static int on_reload(void *arg, const void *values, struct err *err)
 	struct credentials fresh;
 	int r = credentials_open(&fresh, config, err);
 
-	if (r == 0 && (fresh.peers == NULL) != (settings->credentials.peers == NULL))
+	if (r == 0 && has_peer_key(&fresh) != has_peer_key(&settings->credentials))
 		r = err_set(
 			err, -EINVAL,
 			"--key-file: adding the first key or removing the last requires a restart");
@@ -637,7 +648,7 @@ static int on_reload(void *arg, const void *values, struct err *err)
 		credentials_replace(&settings->credentials, &fresh);
 		set_client_policy(m);
 		http_server_close_revoked(m->http);
-		if (settings->credentials.peers != NULL)
+		if (has_peer_key(&settings->credentials))
 			peer_net_renew(m->peers); /* reconnect with the new key */
 	}
 	credentials_release(&fresh);
@@ -649,7 +660,7 @@ static int on_reload(void *arg, const void *values, struct err *err)
 /* Load the replica from the data directory. At the first start, record that its log exists. */
 static int open_replica(struct member_context *m, struct err *err)
 {
-	const struct paxosd_config *c = m->settings->config;
+	const struct paxosd_config *options = m->settings->config;
 	int r;
 	struct replica_config config = {
 		.loop = m->loop,
@@ -672,13 +683,13 @@ static int open_replica(struct member_context *m, struct err *err)
 		.failure_arg = m,
 		.on_duration = member_metrics_on_duration,
 		.duration_arg = &m->metrics,
-		.election_ms = c->election_ms,
-		.heartbeat_ms = c->heartbeat_ms,
-		.quota_bytes = c->quota_bytes,
-		.keep_revisions = c->keep_revisions,
-		.keep_ms = c->keep_ms,
-		.keep_bytes = c->keep_bytes,
-		.auto_compact = (enum replica_auto_compact)c->auto_compact,
+		.election_ms = options->election_ms,
+		.heartbeat_ms = options->heartbeat_ms,
+		.quota_bytes = options->quota_bytes,
+		.keep_revisions = options->keep_revisions,
+		.keep_ms = options->keep_ms,
+		.keep_bytes = options->keep_bytes,
+		.auto_compact = (enum replica_auto_compact)options->auto_compact,
 	};
 
 	r = progress_open_replica(&m->replica, &config, m->log, err);

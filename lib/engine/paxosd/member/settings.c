@@ -99,14 +99,14 @@ static int find_name(struct settings *settings, struct err *err)
  */
 static int choose_name(struct settings *settings, struct err *err)
 {
-	const struct paxosd_config *c = settings->config;
+	const struct paxosd_config *config = settings->config;
 	struct cluster_member stored;
 
-	if (c->name != NULL)
-		(void)snprintf(settings->name, sizeof(settings->name), "%s", c->name);
-	else if (c->data != NULL && identity_read(&stored, c->data))
+	if (config->name != NULL)
+		(void)snprintf(settings->name, sizeof(settings->name), "%s", config->name);
+	else if (config->data != NULL && identity_read(&stored, config->data))
 		memcpy(settings->name, stored.name, sizeof(settings->name));
-	else if (c->cluster != NULL)
+	else if (config->cluster != NULL)
 		return find_name(settings, err);
 	else
 		(void)snprintf(settings->name, sizeof(settings->name), "%s", RUN_NAME);
@@ -155,31 +155,32 @@ static bool is_marked_new(const char *dir)
 /* Parse --cluster, and determine the cluster's ID and this member's name, directory and ID. */
 static int resolve_identity(struct settings *settings, struct err *err)
 {
-	const struct paxosd_config *c = settings->config;
+	const struct paxosd_config *config = settings->config;
 	char default_path[sizeof(settings->name) + 16];
 	struct cluster_member stored;
 	int r = 0;
 
-	if (c->cluster != NULL)
-		r = cluster_members_parse(&settings->members, span_str(c->cluster), err);
+	if (config->cluster != NULL)
+		r = cluster_members_parse(&settings->members, span_str(config->cluster), err);
 	if (r < 0)
 		err_wrap(err, r, "--cluster");
-	settings->listed = settings->members; /* it stays, even if the members are discarded */
-	settings->is_new = c->is_new || (c->data != NULL && is_marked_new(c->data));
+	settings->listed = settings->members; /* a copy, as adopt_cluster may discard the list */
+	settings->is_new = config->is_new || (config->data != NULL && is_marked_new(config->data));
 	if (r == 0)
 		r = choose_name(settings, err);
 	if (r < 0)
 		return r;
 	(void)snprintf(default_path, sizeof(default_path), "./%s.paxosd", settings->name);
-	settings->data = c->data == NULL ? mem_copy(default_path, strlen(default_path))
-					 : mem_copy(c->data, strlen(c->data));
-	if (c->data == NULL && is_marked_new(settings->data))
+	settings->data = config->data == NULL ? mem_copy(default_path, strlen(default_path))
+					      : mem_copy(config->data, strlen(config->data));
+	if (config->data == NULL && is_marked_new(settings->data))
 		settings->is_new = true; /* the default directory depends on the name */
 	/* A member that joined keeps the name it was added with, even in the default directory. */
-	if (c->cluster != NULL && c->name == NULL && identity_read(&stored, settings->data))
+	if (config->cluster != NULL && config->name == NULL &&
+	    identity_read(&stored, settings->data))
 		memcpy(settings->name, stored.name, sizeof(settings->name));
 	settings->self = cluster_member_id(span_str(settings->name));
-	return c->cluster == NULL ? 0 : adopt_cluster(settings, err);
+	return config->cluster == NULL ? 0 : adopt_cluster(settings, err);
 }
 
 /* --- Addresses. */
@@ -252,6 +253,7 @@ static int read_address(struct settings *settings, const char *option, struct sp
 	return r;
 }
 
+/* Resolve the addresses of --listen-client, or the default address, into settings->clients. */
 static int read_clients(struct settings *settings, struct err *err)
 {
 	static const struct opt_texts standard = { .count = 1, .items = { "127.0.0.1:2379" } };
@@ -266,7 +268,10 @@ static int read_clients(struct settings *settings, struct err *err)
 	return r;
 }
 
-/* Without --cluster, make this member the only one. Others can be added later. */
+/*
+ * Make this member the only one, unless --cluster has listed it. Others can be added later. peer is
+ * the member's peer address as it was specified, and may be empty.
+ */
 static void add_self(struct settings *settings, struct span peer)
 {
 	struct cluster_member self = { .id = settings->self, .role = CORE_VOTER };
@@ -276,7 +281,7 @@ static void add_self(struct settings *settings, struct span peer)
 		return;
 	(void)snprintf(self.name, sizeof(self.name), "%s", settings->name);
 	if (span_ends(peer, SPAN_LITERAL(":0")))
-		peer = span_str(address_text(&settings->peers.all[0], text));
+		peer = span_str(address_text(&settings->peers.all[0], text)); /* the chosen port */
 	if (peer.len > 0 && peer.len <= CORE_ADDRESS_BYTES_MAX / 2)
 		cluster_member_set_url(self.peer_urls, peer);
 	advertise_urls(settings, settings->config, &self, self.client_urls);
