@@ -241,11 +241,11 @@ void api_fail_service(struct api_call *call, enum kv_error error)
 
 uint64_t api_timeout(const struct api_call *call)
 {
-	uint64_t most = call->api->config.timeout_ms, wanted = call->request->timeout_ms;
+	uint64_t server_ms = call->api->config.timeout_ms, client_ms = call->request->timeout_ms;
 
-	if (most == 0)
-		most = TIMEOUT_MS;
-	return wanted != 0 && wanted < most ? wanted : most;
+	if (server_ms == 0)
+		server_ms = TIMEOUT_MS;
+	return client_ms != 0 && client_ms < server_ms ? client_ms : server_ms;
 }
 
 /* Fail the call with etcd's error for the replica's result, which must be a failure. */
@@ -409,16 +409,16 @@ void api_read_lease_then(struct api_call *call, uint64_t lease, void (*then)(str
 
 struct kv_keys api_keep_keys(struct api_call *call, const struct kv_keys *keys)
 {
-	size_t key = keys->key.len, end = keys->end.len;
+	size_t key_size = keys->key.len, end_size = keys->end.len;
 
 	assert(call->kept == NULL);
-	call->kept = mem_alloc(key + end);
-	if (key > 0)
-		memcpy(call->kept, keys->key.data, key);
-	if (end > 0)
-		memcpy(call->kept + key, keys->end.data, end);
-	return (struct kv_keys){ .key = span_of(call->kept, key),
-				 .end = span_of(call->kept + key, end) };
+	call->kept = mem_alloc(key_size + end_size);
+	if (key_size > 0)
+		memcpy(call->kept, keys->key.data, key_size);
+	if (end_size > 0)
+		memcpy(call->kept + key_size, keys->end.data, end_size);
+	return (struct kv_keys){ .key = span_of(call->kept, key_size),
+				 .end = span_of(call->kept + key_size, end_size) };
 }
 
 struct span api_keep(struct api_call *call, struct span bytes)

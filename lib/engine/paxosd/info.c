@@ -98,26 +98,30 @@ static const char *why_not_serving(const struct api *api)
  * known leader implies a quorum, because a leader without one steps down; /health confirms that
  * with a read.
  */
-static void list_checks(const struct api *api, const struct replica_status *s,
+static void list_checks(const struct api *api, const struct replica_status *status,
 			struct check out[static CHECK_COUNT])
 {
-	const char *why = why_not_serving(api);
-	const struct cluster_member *self = cluster_members_find(s->members, s->self);
+	const char *not_serving = why_not_serving(api);
+	const struct cluster_member *self = cluster_members_find(status->members, status->self);
 	const struct check checks[] = {
 		/* no_space and corrupt list the members with that alarm, padded with 0. */
-		{ "NOSPACE", IN_HEALTH | IN_LOCAL_HEALTH, s->no_space[0] != 0, "ALARM NOSPACE" },
-		{ "CORRUPT", IN_HEALTH | IN_LOCAL_HEALTH, s->corrupt[0] != 0, "ALARM CORRUPT" },
-		{ "serving", IN_READYZ | IN_HEALTH, why != NULL, why },
-		{ "disk_sync", IN_READYZ | IN_HEALTH, s->is_disk_stalled, "the disk is stalled" },
-		{ "disk_space", IN_HEALTH, s->is_disk_nearly_full, "the disk is nearly full" },
+		{ "NOSPACE", IN_HEALTH | IN_LOCAL_HEALTH, status->no_space[0] != 0,
+		  "ALARM NOSPACE" },
+		{ "CORRUPT", IN_HEALTH | IN_LOCAL_HEALTH, status->corrupt[0] != 0,
+		  "ALARM CORRUPT" },
+		{ "serving", IN_READYZ | IN_HEALTH, not_serving != NULL, not_serving },
+		{ "disk_sync", IN_READYZ | IN_HEALTH, status->is_disk_stalled,
+		  "the disk is stalled" },
+		{ "disk_space", IN_HEALTH, status->is_disk_nearly_full, "the disk is nearly full" },
 		/* This never fails, because a local read needs only memory. */
 		{ "serializable_read", IN_LIVEZ | IN_READYZ, false, NULL },
 		{ "linearizable_read", IN_READYZ,
-		  s->leader == 0 || replica_is_cut_off(api->replica),
-		  s->leader == 0 ? "no leader" : "catching up with the leader" },
+		  status->leader == 0 || replica_is_cut_off(api->replica),
+		  status->leader == 0 ? "no leader" : "catching up with the leader" },
 		{ "non_learner", IN_READYZ | IN_HEALTH, self != NULL && self->role == CORE_LEARNER,
 		  "the member is a learner" },
-		{ "data_corruption", IN_READYZ, is_named_corrupt(s), "the store may be corrupt" },
+		{ "data_corruption", IN_READYZ, is_named_corrupt(status),
+		  "the store may be corrupt" },
 	};
 
 	static_assert(sizeof(checks) == CHECK_COUNT * sizeof(checks[0]), "CHECK_COUNT is wrong");
@@ -382,18 +386,18 @@ static bool serve_route(const struct api *api, struct http_request *request, str
 {
 	struct check checks[CHECK_COUNT];
 	size_t first = 0, count;
-	struct span rest;
+	struct span suffix;
 
 	if (!span_starts(request->path, base_path))
 		return false;
-	rest = span_from(request->path, base_path.len);
+	suffix = span_from(request->path, base_path.len);
 	count = run_checks(api, route, request->query, checks);
-	if (rest.len > 0) {
+	if (suffix.len > 0) {
 		/* Select the check whose name follows the slash. */
 		while (first < count &&
-		       !span_equal(span_from(rest, 1), span_str(checks[first].name)))
+		       !span_equal(span_from(suffix, 1), span_str(checks[first].name)))
 			first++;
-		if (rest.data[0] != '/' || first == count)
+		if (suffix.data[0] != '/' || first == count)
 			return false;
 		count = 1;
 	}

@@ -123,6 +123,7 @@ static bool has_lease_left(struct api_call *call, bool may_use_reserve)
 	return usage < KV_LONG_LEASE_USAGE_MAX;
 }
 
+/* Grant a lease of at least TTL_MIN_S. If the request's ID is 0, the server chooses the ID. */
 void api_lease_grant(struct api_call *call, const ProtobufCMessage *message)
 {
 	const Api__LeaseGrantRequest *request = (const Api__LeaseGrantRequest *)message;
@@ -325,7 +326,11 @@ static void propose_renewal(struct renewal *renewal)
 	replica_write(call->api->replica, entry, api_timeout(call), on_renewed, renewal);
 }
 
-/* Check a renewal's token again after a linearizable read, and propose the renewal. */
+/*
+ * Check a renewal's token again after a linearizable read, and propose the renewal. Complete it
+ * without a write if the read has failed, the stream has ended (call is NULL), or the token is
+ * denied.
+ */
 static void on_caught_up(void *arg, enum replica_result result, const struct kv_reply *reply)
 {
 	struct renewal *renewal = arg;
@@ -340,7 +345,7 @@ static void on_caught_up(void *arg, enum replica_result result, const struct kv_
 	if (renewal->call != NULL && renewal->denial == KV_OK)
 		propose_renewal(renewal);
 	else
-		on_renewed(renewal, REPLICA_UNKNOWN, NULL); /* no client is told this result */
+		on_renewed(renewal, REPLICA_UNKNOWN, NULL); /* only a denial is reported */
 }
 
 /*
@@ -373,6 +378,7 @@ static void start_renewal(struct api_call *call, uint64_t lease)
 	renewals->share->pending++;
 	api->pending_renewals++;
 	renewals->is_submitting = true; /* on_renewed may run before the replica returns */
+	/* If this member may have missed a revocation of the token, it catches up first. */
 	if (call->has_verified_token && !api_may_trust_tokens(api))
 		replica_read(api->replica, api_timeout(call), on_caught_up, renewal);
 	else
@@ -416,10 +422,11 @@ static void advance_renewals(struct api_call *call, bool is_its_turn)
 		int r;
 
 		/* Answer and remove the completed renewals at the head of the queue. */
-		for (; renewals->count > 0 && oldest_renewal(renewals)->is_done;
-		     remove_oldest_renewal(renewals))
+		while (renewals->count > 0 && oldest_renewal(renewals)->is_done) {
 			if (!answer_renewal(call, oldest_renewal(renewals)))
 				return; /* the stream has ended */
+			remove_oldest_renewal(renewals);
+		}
 		if (renewals->has_input_ended || renewals->count == RENEWALS_MAX)
 			break;
 		if (call->is_streaming && !api_may_send(call))

@@ -260,7 +260,10 @@ static struct api_call *remove_attempt(struct account *account)
 
 static void evaluate_next(struct account *account);
 
-/* Log a wrong password whose clients have all left, as a guesser would once no token has come. */
+/*
+ * Log a wrong password whose clients have all disconnected. A guesser would disconnect early,
+ * because the lack of an immediate token shows that the guess is wrong.
+ */
 static void log_abandoned_failure(const struct api_attempt *attempt)
 {
 	const struct audit_event event = {
@@ -301,6 +304,10 @@ static void on_delay_over(void *arg)
 	finish_if_due(attempt);
 }
 
+/*
+ * Record the outcome of an attempt's password check. result is 1 if the password matches, 0 if it
+ * does not, and negative if the bcrypt library is unavailable.
+ */
 static void on_checked(void *arg, int result)
 {
 	struct api_attempt *attempt = arg;

@@ -155,7 +155,10 @@ static void answer_changed_alarm(struct api_call *call)
 	api_answer(call, &response->base);
 }
 
-/* Return a member whose alarm the call must disarm, or 0. The ID 0 stands for every member. */
+/*
+ * Return the next member whose alarm the call must disarm, or 0 if none is left or the call raises
+ * an alarm. If call->id is 0, the call disarms the alarm of every member.
+ */
 static uint64_t member_to_disarm(const struct api_call *call)
 {
 	struct replica_status status;
@@ -184,6 +187,7 @@ static void set_alarm(struct api_call *call, uint64_t member)
 			  api_timeout(call), on_alarm_set, call);
 }
 
+/* After one member's alarm has changed, disarm the next member's, or respond if none is left. */
 static void on_alarm_set(void *arg, enum replica_result result, const struct kv_reply *reply)
 {
 	struct api_call *call = arg;
@@ -209,13 +213,13 @@ static void change_alarm(struct api_call *call)
 	struct replica_status status;
 
 	replica_status(api->replica, &status);
-	if (error == KV_OK)
-		api_log_action(call, is_raising ? "alarm raise" : "alarm disarm", "%s of %llu",
-			       alarm_name((Api__AlarmType)call->alarm),
-			       (unsigned long long)call->id);
-	if (error != KV_OK)
+	if (error != KV_OK) {
 		api_refuse(call, error);
-	else if (is_raising && call->id == 0)
+		return;
+	}
+	api_log_action(call, is_raising ? "alarm raise" : "alarm disarm", "%s of %llu",
+		       alarm_name((Api__AlarmType)call->alarm), (unsigned long long)call->id);
+	if (is_raising && call->id == 0)
 		set_alarm(call, status.self);
 	else if (is_raising && cluster_members_find(status.members, call->id) == NULL)
 		api_fail(call, API_NOT_FOUND, "etcdserver: member not found");

@@ -164,6 +164,10 @@ static void fail_refused(struct api_call *call, enum cluster_refusal refusal)
 	}
 }
 
+/*
+ * Return the membership change that a call requests. For an addition or an update, call->kept holds
+ * two strings: the peer URLs, and then the name. For a removal, it is NULL.
+ */
 static struct cluster_change change_of(const struct api_call *call)
 {
 	struct cluster_change change = { .type = call->change, .member = { .id = call->id } };
@@ -177,6 +181,7 @@ static struct cluster_change change_of(const struct api_call *call)
 	return change;
 }
 
+/* Respond to a membership change. A refusal has no reason, so validate the change again. */
 static void on_changed(void *arg, enum replica_result result, const struct kv_reply *reply)
 {
 	struct api_call *call = arg;
@@ -193,6 +198,7 @@ static void on_changed(void *arg, enum replica_result result, const struct kv_re
 		answer_changed(call);
 }
 
+/* Log the requested membership change, and propose it unless the current list forbids it. */
 static void propose(struct api_call *call)
 {
 	static const char *const actions[] = { [CLUSTER_ADD] = "member add",

@@ -89,6 +89,7 @@ static void start_works(struct api *api)
 			link = &work->next;
 			continue;
 		}
+		/* Move it to the running list, and then search the queue from its start again. */
 		*link = work->next;
 		work->next = api->running_works;
 		api->running_works = work;
@@ -113,7 +114,10 @@ static bool queue_work(struct api_work *work)
 	return true;
 }
 
-/* The stored form has a random salt, so it identifies the user as well. */
+/*
+ * Return whether a and b both check the same password against the same stored hash. That hash has a
+ * random salt, so it identifies the user as well.
+ */
 static bool is_same_check(const struct api_work *a, const struct api_work *b)
 {
 	size_t size = strlen(a->password);

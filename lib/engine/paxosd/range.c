@@ -82,13 +82,17 @@ static void do_nothing(void *arg)
 	(void)arg;
 }
 
+/*
+ * Free the cursor of a call that has ended. If a snapshot has replaced the cursor's store, and no
+ * other cursor reads that store, free the store as well.
+ */
 static void end_cursor(struct api_call *call)
 {
 	struct api_range_cursor *cursor = call->cursor;
-	struct kv *orphaned = kv_pin_free(cursor->pin);
+	struct kv *replaced_store = kv_pin_free(cursor->pin);
 
-	if (orphaned != NULL) /* freeing a large store would stall the loop */
-		loop_background(call->api->loop, free_store, do_nothing, orphaned);
+	if (replaced_store != NULL) /* freeing a large store would stall the loop */
+		loop_background(call->api->loop, free_store, do_nothing, replaced_store);
 	fifo_remove(&cursor->link);
 	kv_cursor_release(&cursor->keys);
 	buf_release(&cursor->buffered);
@@ -288,14 +292,18 @@ static bool read_piece(struct api_range_cursor *cursor)
 	return true;
 }
 
-/* Measure the items in api->reply. Values take no time to measure, so more pieces may follow. */
+/*
+ * Add the items in api->reply to the measured size of the response. Measuring does not touch the
+ * values, so while the pieces consist mostly of values, read and measure further pieces at once.
+ */
 static void measure(struct api_range_cursor *cursor)
 {
+	const size_t mostly_values_bytes = PIECE_BYTES - PIECE_BYTES / MEASURED_PIECES_MAX;
 	const struct kv_reply *reply = &cursor->call->api->reply;
 	size_t value_bytes = measure_items(cursor, reply);
 
 	for (int i = 1; i < MEASURED_PIECES_MAX && !cursor->keys.is_done; i++) {
-		if (value_bytes < PIECE_BYTES - PIECE_BYTES / MEASURED_PIECES_MAX)
+		if (value_bytes < mostly_values_bytes)
 			break; /* this piece was not mostly values, so it took time */
 		if (!read_piece(cursor))
 			return;
@@ -325,8 +333,9 @@ static void process_piece(struct api_range_cursor *cursor)
 }
 
 /*
- * Alternate between the oldest and the newest cursor. This keeps few responses partly buffered, and
- * keeps a smaller range from waiting for a huge one.
+ * Read and process one piece of one range, in each iteration of the event loop. Alternate between
+ * the oldest and the newest cursor. This keeps few responses partly buffered, and keeps a smaller
+ * range from waiting for a huge one.
  */
 static void before_sleep(void *arg)
 {
@@ -349,6 +358,7 @@ static bool has_cursors(const struct api *api)
 	return !fifo_is_empty(&api->cursors) || !fifo_is_empty(&api->blocked_cursors);
 }
 
+/* Fail the reads that have held on to a replaced store for too many periodic checks. */
 static void expire_orphaned(const struct fifo *cursors)
 {
 	struct fifo_link *next;

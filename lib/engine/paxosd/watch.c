@@ -288,7 +288,10 @@ static bool has_time_for_request(const struct api_stream *stream, size_t count)
 	return count < PROMPT_REQUESTS || clock_now_us() < stream->call->api->watches->until_us;
 }
 
-/* Cancel the first pending watch, either for a reason or because of a compaction. */
+/*
+ * Cancel a stream's first pending watch, and tell the client why: with the text in reason, or with
+ * compact_revision if its events were compacted. Return false if the stream has ended.
+ */
 static bool end_watch(struct api_watch *watch, const char *reason, uint64_t compact_revision)
 {
 	struct api_stream *stream = watch->stream;
@@ -380,7 +383,7 @@ static bool feed_watch(struct api *api, struct api_watch *watch)
 	struct api_watches *all = api->watches;
 	struct api_stream *stream = watch->stream;
 	const struct kv_events *events = &api->events;
-	size_t skipped;
+	size_t unmatched;
 
 	watch->cursor.changes_max = all->changes_left;
 	if (kv_watch_read(replica_kv(api->replica), &watch->cursor, &api->events) != KV_OK)
@@ -389,8 +392,8 @@ static bool feed_watch(struct api *api, struct api_watch *watch)
 	 * changes_left is the number of changes that may still be scanned in this time slice
 	 * without finding an event. Subtract those of this read, but stop at 0.
 	 */
-	skipped = events->changes - events->count;
-	all->changes_left -= skipped < all->changes_left ? skipped : all->changes_left;
+	unmatched = events->changes - events->count;
+	all->changes_left -= unmatched < all->changes_left ? unmatched : all->changes_left;
 	if (events->count > 0) {
 		/* The user may have lost the right to read since the watch was created. */
 		const char *denial = denial_of(
@@ -606,6 +609,7 @@ static struct api_watch_request *new_create_request(const Api__WatchCreateReques
 	return request;
 }
 
+/* Copy a decoded request into one that can wait in a batch. The caller frees it. */
 static struct api_watch_request *new_request(const Api__WatchRequest *message)
 {
 	struct api_watch_request *request;
@@ -620,6 +624,7 @@ static struct api_watch_request *new_request(const Api__WatchRequest *message)
 	return request;
 }
 
+/* Return whether the stream may have unread requests, and its next batch has room for one. */
 static bool can_receive(const struct api_stream *stream)
 {
 	const struct api_call *call = stream->call;
@@ -790,7 +795,7 @@ static void resume(struct api_stream *stream, bool may_receive)
 
 	if (clock_now_us() >= api->watches->until_us + API_WATCH_TURN_US)
 		start_turn(api);
-	scan(api); /* in the middle of a batch of entries; on_applied follows */
+	scan(api); /* the store may have changes for which on_applied has not run yet */
 	serve(stream, may_receive);
 }
 
@@ -887,6 +892,7 @@ static void free_requests(struct api_watch_request *request)
 	}
 }
 
+/* Free a stream whose call has ended, with its watches and its unexecuted requests. */
 static void end_stream(struct api_call *call)
 {
 	struct api_stream *stream = call->stream;
