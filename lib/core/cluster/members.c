@@ -116,7 +116,7 @@ static bool has_port(struct span address)
 /* Parse NAME=PEER_ADDRESS or NAME=PEER_ADDRESS/CLIENT_ADDRESS, and add that voter to out. */
 static int parse_member(struct cluster_members *out, struct span item, struct err *err)
 {
-	struct cluster_member m = { .role = CORE_VOTER };
+	struct cluster_member member = { .role = CORE_VOTER };
 	struct span name, address = item;
 	/* The name must be nonempty and end at a '='. Without one, it is the whole item. */
 	bool is_named = span_cut(&address, '=', &name) && name.len > 0 && name.len < item.len;
@@ -129,14 +129,14 @@ static int parse_member(struct cluster_members *out, struct span item, struct er
 	/* An address must still fit after cluster_member_set_url has added the scheme. */
 	if (name.len > CORE_ADDRESS_BYTES_MAX || address.len > CORE_ADDRESS_BYTES_MAX / 2)
 		return err_set(err, -EINVAL, "%.20s... is too long", item.data);
-	m.id = cluster_member_id(name);
-	memcpy(m.name, name.data, name.len);
-	cluster_member_set_url(m.peer_urls, span_of(address.data, slash));
+	member.id = cluster_member_id(name);
+	memcpy(member.name, name.data, name.len);
+	cluster_member_set_url(member.peer_urls, span_of(address.data, slash));
 	if (slash < address.len)
-		cluster_member_set_url(m.client_urls, span_from(address, slash + 1));
-	if (cluster_members_find(out, m.id) != NULL)
-		return err_set(err, -EINVAL, "two members are named %s", m.name);
-	if (!cluster_members_put(out, &m))
+		cluster_member_set_url(member.client_urls, span_from(address, slash + 1));
+	if (cluster_members_find(out, member.id) != NULL)
+		return err_set(err, -EINVAL, "two members are named %s", member.name);
+	if (!cluster_members_put(out, &member))
 		return err_set(err, -EINVAL, "more than %d members", CORE_MEMBERS_MAX);
 	return 0;
 }
@@ -213,30 +213,31 @@ enum cluster_refusal cluster_members_change(struct cluster_members *members,
 					    const struct cluster_change *change)
 {
 	const struct cluster_member *found = cluster_members_find(members, change->member.id);
-	struct cluster_member next;
+	struct cluster_member changed;
 
 	if (change->type == CLUSTER_ADD)
 		return add(members, change->member);
 	if (found == NULL)
 		return CLUSTER_NOT_FOUND;
-	next = *found;
+	changed = *found;
 	if (change->type == CLUSTER_REMOVE) {
-		if (next.role == CORE_VOTER && cluster_members_count(members, CORE_VOTER) == 1)
+		if (changed.role == CORE_VOTER && cluster_members_count(members, CORE_VOTER) == 1)
 			return CLUSTER_TOO_FEW;
-		cluster_members_remove(members, next.id);
+		cluster_members_remove(members, changed.id);
 		return CLUSTER_OK;
 	}
 	if (change->type == CLUSTER_MOVE) {
 		if (is_url_taken(members, &change->member))
 			return CLUSTER_URL_TAKEN;
-		memcpy(next.peer_urls, change->member.peer_urls, sizeof(next.peer_urls));
+		memcpy(changed.peer_urls, change->member.peer_urls, sizeof(changed.peer_urls));
 	} else {
 		/* CLUSTER_INTRODUCE: publish the name and client URLs, and promote to voter. */
-		next.role = CORE_VOTER;
-		memcpy(next.name, change->member.name, sizeof(next.name));
-		memcpy(next.client_urls, change->member.client_urls, sizeof(next.client_urls));
+		changed.role = CORE_VOTER;
+		memcpy(changed.name, change->member.name, sizeof(changed.name));
+		memcpy(changed.client_urls, change->member.client_urls,
+		       sizeof(changed.client_urls));
 	}
-	return cluster_members_put(members, &next) ? CLUSTER_OK : CLUSTER_NO_ROOM;
+	return cluster_members_put(members, &changed) ? CLUSTER_OK : CLUSTER_NO_ROOM;
 }
 
 /* --- Encoding. */

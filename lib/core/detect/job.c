@@ -177,23 +177,23 @@ static const struct job_run *least_important(const struct job_history *h)
 	struct choice oldest_inactive = last_finished, newest_active = last_finished;
 	const struct job_run *end = h->runs + h->count, *success = last_success(h);
 
-	for (const struct job_run *r = h->runs; r < end; r++) {
-		keep_latest(&last_started, r, r->start_ms);
-		if (is_finished(r))
-			keep_latest(&last_finished, r, r->phase_ms);
+	for (const struct job_run *run = h->runs; run < end; run++) {
+		keep_latest(&last_started, run, run->start_ms);
+		if (is_finished(run))
+			keep_latest(&last_finished, run, run->phase_ms);
 	}
 	/* Find the first run that has started since the last one finished. */
-	for (const struct job_run *r = h->runs; r < end; r++)
-		if (!is_finished(r) && r->start_ms > last_finished.key)
-			keep_earliest(&first_open, r, r->start_ms);
-	for (const struct job_run *r = h->runs; r < end; r++) {
-		if (r == last_finished.run || r == last_started.run || r == first_open.run ||
-		    r == success)
+	for (const struct job_run *run = h->runs; run < end; run++)
+		if (!is_finished(run) && run->start_ms > last_finished.key)
+			keep_earliest(&first_open, run, run->start_ms);
+	for (const struct job_run *run = h->runs; run < end; run++) {
+		if (run == last_finished.run || run == last_started.run || run == first_open.run ||
+		    run == success)
 			continue; /* these runs determine the job's state, so they always stay */
-		if (r->phase == JOB_ATTACHED || r->is_pinned)
-			keep_latest(&newest_active, r, r->start_ms);
+		if (run->phase == JOB_ATTACHED || run->is_pinned)
+			keep_latest(&newest_active, run, run->start_ms);
 		else
-			keep_earliest(&oldest_inactive, r, r->phase_ms);
+			keep_earliest(&oldest_inactive, run, run->phase_ms);
 	}
 	return oldest_inactive.run != NULL ? oldest_inactive.run : newest_active.run;
 }
@@ -375,24 +375,25 @@ static uint64_t evaluate_runs(const struct job_history *h, const struct job_rule
 	struct choice latest_outcome = { .run = NULL }; /* all choices start empty */
 	struct choice latest_hung = latest_outcome, latest_detached = latest_outcome;
 
-	for (const struct job_run *r = h->runs; r < h->runs + h->count; r++) {
-		uint64_t time_ms = outcome_ms(h, rule, r);
-		bool has_outcome = is_finished(r) || time_ms <= now_ms;
+	for (const struct job_run *run = h->runs; run < h->runs + h->count; run++) {
+		uint64_t outcome_at_ms = outcome_ms(h, rule, run);
+		bool has_outcome = is_finished(run) || outcome_at_ms <= now_ms;
 
 		if (has_outcome) {
-			uint64_t hang_end_ms = hangs_until_ms(rule, r, time_ms);
+			uint64_t hang_end_ms = hangs_until_ms(rule, run, outcome_at_ms);
 
-			keep_latest(&latest_outcome, r, time_ms);
+			keep_latest(&latest_outcome, run, outcome_at_ms);
 			if (hang_end_ms > now_ms) {
-				keep_latest(&latest_hung, r, time_ms);
+				keep_latest(&latest_hung, run, outcome_at_ms);
 				s->change_ms = num_min(s->change_ms, hang_end_ms);
 			}
 		} else {
-			s->change_ms = num_min(s->change_ms, time_ms); /* when it would be hung */
+			/* The run becomes hung at that time, unless it finishes first. */
+			s->change_ms = num_min(s->change_ms, outcome_at_ms);
 		}
-		if (r->phase == JOB_DETACHED)
-			keep_latest(&latest_detached, r, r->phase_ms);
-		s->running += is_running(h, r, time_ms, now_ms) ? 1 : 0;
+		if (run->phase == JOB_DETACHED)
+			keep_latest(&latest_detached, run, run->phase_ms);
+		s->running += is_running(h, run, outcome_at_ms, now_ms) ? 1 : 0;
 	}
 	s->result = result_of(latest_outcome.run);
 	s->outcome_ms = latest_outcome.key;
@@ -410,13 +411,16 @@ static uint64_t evaluate_runs(const struct job_history *h, const struct job_rule
 	return latest_outcome.key;
 }
 
-/* Fill in the due times whose grace ends after after_ms. */
+/*
+ * Find the first unmet due time whose grace period ends after after_ms. If that grace period is
+ * over, store the due time in s->missed_ms. Store the next one that can be met in s->due_ms.
+ */
 static void evaluate_due_times(const struct job_history *h, const struct job_rule *rule,
 			       uint64_t after_ms, uint64_t now_ms, struct job_state *s)
 {
 	s->due_ms = first_unmet(h, rule, after_ms);
 	if (s->due_ms == 0)
-		return;
+		return; /* nothing is due */
 	if (s->due_ms + rule->grace_ms > now_ms) {
 		s->change_ms = num_min(s->change_ms, s->due_ms + rule->grace_ms);
 		return;
@@ -425,20 +429,26 @@ static void evaluate_due_times(const struct job_history *h, const struct job_rul
 	s->due_ms = first_unmet(h, rule, now_ms);
 }
 
-/* Evaluate the due times as if the last success were the only run, and tolerate other failures. */
+/* For a job that needs a success, evaluate the due times with only its last successful run. */
 static void evaluate_deadline(const struct job_history *h, const struct job_rule *rule,
-			      uint64_t now_ms, struct job_state *s)
+			      uint64_t now_ms, struct job_state *state)
 {
 	const struct job_run *success = last_success(h);
-	struct job_history only = { .count = 0 };
-	bool is_before_due;
+	struct job_history success_only = { .count = 0 };
+	bool is_outcome_before_due;
 
 	if (success != NULL)
-		job_history_merge(&only, success);
-	evaluate_due_times(&only, rule, success == NULL ? 0 : success->start_ms, now_ms, s);
-	is_before_due = rule->schedule != NULL && s->outcome_ms + JOB_EARLY_MS < s->missed_ms;
-	if (s->missed_ms == 0 || is_before_due || s->result.state == PEER_SUSPECT)
-		s->result.state = PEER_UP;
+		job_history_merge(&success_only, success);
+	evaluate_due_times(&success_only, rule, success == NULL ? 0 : success->start_ms, now_ms,
+			   state);
+	/*
+	 * A failed run makes the job down only if the job is missed, and the run has failed since
+	 * the missed due time. A broken connection does not make the job suspect.
+	 */
+	is_outcome_before_due =
+		rule->schedule != NULL && state->outcome_ms + JOB_EARLY_MS < state->missed_ms;
+	if (state->missed_ms == 0 || is_outcome_before_due || state->result.state == PEER_SUSPECT)
+		state->result.state = PEER_UP;
 }
 
 /*
@@ -474,34 +484,34 @@ static uint32_t count_hang(const struct job_rule *rule, const struct job_run *ru
 static void count_failures(const struct job_history *h, const struct job_rule *rule,
 			   uint64_t now_ms, struct job_state *s)
 {
-	uint64_t success_ms = 0, hang_failures = 0, counted_until_ms;
+	uint64_t last_success_ms = 0, hang_failures = 0, counted_until_ms;
 
-	for (const struct job_run *r = h->runs; r < h->runs + h->count; r++)
-		if (r->phase == JOB_ENDED && r->status == 0)
-			success_ms = num_max(success_ms, r->phase_ms);
-	for (const struct job_run *r = h->runs; r < h->runs + h->count; r++) {
-		uint64_t time_ms = outcome_ms(h, rule, r);
+	for (const struct job_run *run = h->runs; run < h->runs + h->count; run++)
+		if (run->phase == JOB_ENDED && run->status == 0)
+			last_success_ms = num_max(last_success_ms, run->phase_ms);
+	for (const struct job_run *run = h->runs; run < h->runs + h->count; run++) {
+		uint64_t failed_ms = outcome_ms(h, rule, run);
 
-		if (result_of(r).state != PEER_DOWN)
+		if (result_of(run).state != PEER_DOWN)
 			continue;
-		if (!is_finished(r) && time_ms > now_ms)
+		if (!is_finished(run) && failed_ms > now_ms)
 			continue; /* it has not exceeded its maximum run time yet */
-		if (time_ms < success_ms && hangs_until_ms(rule, r, time_ms) <= now_ms)
+		if (failed_ms < last_success_ms && hangs_until_ms(rule, run, failed_ms) <= now_ms)
 			continue; /* a later success has cleared this failure */
 		s->failures++;
-		s->exits += r->phase == JOB_ENDED ? 1 : 0;
-		if (hangs_until_ms(rule, r, time_ms) > now_ms)
+		s->exits += run->phase == JOB_ENDED ? 1 : 0;
+		if (hangs_until_ms(rule, run, failed_ms) > now_ms)
 			hang_failures =
-				num_max(hang_failures, count_hang(rule, r, time_ms, now_ms, s));
+				num_max(hang_failures, count_hang(rule, run, failed_ms, now_ms, s));
 	}
 	/*
 	 * A run that started after the last success has been dropped from the full history. Its
 	 * failure can no longer be counted, so assume the maximum.
 	 */
-	if (h->dropped_ms > success_ms)
+	if (h->dropped_ms > last_success_ms)
 		s->failures += JOB_FALL_MAX;
 	/* Add one failure for each missed due time, until the count makes the job down. */
-	for (counted_until_ms = success_ms; s->failures < rule->fall; s->failures++) {
+	for (counted_until_ms = last_success_ms; s->failures < rule->fall; s->failures++) {
 		uint64_t due_ms = first_unmet(h, rule, counted_until_ms);
 
 		counted_until_ms = due_ms == 0 ? UINT64_MAX : due_ms + rule->grace_ms;
@@ -520,26 +530,23 @@ static void count_failures(const struct job_history *h, const struct job_rule *r
 struct job_state job_evaluate(const struct job_history *h, const struct job_rule *rule,
 			      uint64_t now_ms)
 {
-	struct job_state s = { .change_ms = UINT64_MAX,
-			       .last_start_ms = last_start_until(h, UINT64_MAX) };
-	uint64_t latest_ms = evaluate_runs(h, rule, now_ms, &s);
+	struct job_state state = { .change_ms = UINT64_MAX,
+				   .last_start_ms = last_start_until(h, UINT64_MAX) };
+	uint64_t latest_outcome_ms = evaluate_runs(h, rule, now_ms, &state);
 	uint32_t min_exits;
 
 	assert(rule->schedule != NULL || rule->every_ms > 0);
 	if (rule->needs_success)
-		evaluate_deadline(h, rule, now_ms, &s);
+		evaluate_deadline(h, rule, now_ms, &state);
 	else
-		evaluate_due_times(h, rule, latest_ms, now_ms, &s);
-	if (s.missed_ms == 0 && s.result.state != PEER_DOWN)
-		return s; /* no failure to count */
+		evaluate_due_times(h, rule, latest_outcome_ms, now_ms, &state);
+	if (state.missed_ms == 0 && state.result.state != PEER_DOWN)
+		return state; /* no failure to count */
 	if (rule->fall > 1)
-		count_failures(h, rule, now_ms, &s);
-	/*
-	 * Count at least the present failure, even if count_failures was not called. s.exits counts
-	 * the failures that have an exit status.
-	 */
-	s.failures = s.failures == 0 ? 1 : s.failures;
-	min_exits = s.result.cause == PEER_EXIT ? 1 : 0;
-	s.exits = s.exits == 0 ? min_exits : s.exits;
-	return s;
+		count_failures(h, rule, now_ms, &state);
+	/* Count at least the present failure, even if count_failures was not called. */
+	state.failures = state.failures == 0 ? 1 : state.failures;
+	min_exits = state.result.cause == PEER_EXIT ? 1 : 0; /* failures with an exit status */
+	state.exits = state.exits == 0 ? min_exits : state.exits;
+	return state;
 }

@@ -65,32 +65,33 @@ static int parse_value(const struct field *f, struct span text, uint64_t *out, s
  * Add the values of one list item to the bit set *set. An item is a single value, or a range ("*"
  * or FIRST-LAST) with an optional "/STEP".
  */
-static int parse_item(const struct field *f, struct span item, uint64_t *set, struct err *err)
+static int parse_item(const struct field *field, struct span item, uint64_t *set, struct err *err)
 {
 	struct span range = span_of(item.data, span_find(item, '/'));
-	struct span low = span_of(range.data, span_find(range, '-'));
-	uint64_t first = f->min, last = f->max, step = 1;
+	struct span first_text = span_of(range.data, span_find(range, '-'));
+	uint64_t first = field->min, last = field->max, step = 1;
 	bool has_step = range.len < item.len;
-	bool is_single_value = low.len == range.len, has_last = low.len < range.len;
+	bool is_single_value = first_text.len == range.len, has_last = first_text.len < range.len;
 
 	if (has_step && num_parse(span_from(item, range.len + 1), 1, INT32_MAX, &step) < 0)
 		return err_set(err, -EINVAL, "the step in '%.*s' is not a positive number",
 			       (int)item.len, item.data);
 	if (!span_equal(range, SPAN_LITERAL("*"))) {
-		if (parse_value(f, low, &first, err) < 0)
+		if (parse_value(field, first_text, &first, err) < 0)
 			return -EINVAL;
 		last = first;
 		if (is_single_value && has_step)
 			return err_set(err, -EINVAL, "a step needs a range (write %u-%u/%u)",
-				       (unsigned)first, f->max, (unsigned)step);
-		if (has_last && parse_value(f, span_from(range, low.len + 1), &last, err) < 0)
+				       (unsigned)first, field->max, (unsigned)step);
+		if (has_last &&
+		    parse_value(field, span_from(range, first_text.len + 1), &last, err) < 0)
 			return -EINVAL;
 	}
 	if (first > last)
 		return err_set(
 			err, -EINVAL,
 			"the range '%.*s' is reversed, so cron ignores it (write %u-%u,%u-%u)",
-			(int)range.len, range.data, (unsigned)first, f->max, f->min,
+			(int)range.len, range.data, (unsigned)first, field->max, field->min,
 			(unsigned)last);
 	for (uint64_t value = first; value <= last; value += step)
 		*set |= UINT64_C(1) << value;

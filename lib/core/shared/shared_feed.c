@@ -38,16 +38,16 @@ static struct span encode_batch(const struct shared_feed *f, const struct shared
 
 	b->last = limit;
 	b->record_count = 0;
-	for (const struct shared_item *i = shared_table_after(t, b->after);
-	     i != NULL && i->number <= limit; i = shared_table_after(t, i->number)) {
-		if (i->source == f->session)
+	for (const struct shared_item *item = shared_table_after(t, b->after);
+	     item != NULL && item->number <= limit; item = shared_table_after(t, item->number)) {
+		if (item->source == f->session)
 			continue; /* the receiver has sent this version itself */
 		/* Stop when a datagram is full. A first record may be larger, and is fragmented. */
-		if (w.used > 0 && w.used + shared_record_size(&i->record) > SHARED_BODY_BYTES) {
-			b->last = i->number - 1;
+		if (w.used > 0 && w.used + shared_record_size(&item->record) > SHARED_BODY_BYTES) {
+			b->last = item->number - 1;
 			break;
 		}
-		shared_record_write(&i->record, &w);
+		shared_record_write(&item->record, &w);
 		b->record_count++;
 	}
 	assert(wire_end(&w) == 0);
@@ -99,14 +99,14 @@ static size_t resend(struct shared_feed *f, const struct shared_table *t, uint64
 	bool has_shrunk = false;
 
 	for (size_t i = 0; i < f->count; i++) {
-		struct shared_batch *b = &f->batches[i];
-		uint32_t old_record_count = b->record_count;
+		struct shared_batch *batch = &f->batches[i];
+		uint32_t old_record_count = batch->record_count;
 
-		if (b->is_lost && !b->is_received) {
-			send_batch(b, encode_batch(f, t, b, b->last, room), send, arg);
-			b->is_lost = false;
-			b->sent_ms = now_ms;
-			has_shrunk = has_shrunk || b->record_count < old_record_count;
+		if (batch->is_lost && !batch->is_received) {
+			send_batch(batch, encode_batch(f, t, batch, batch->last, room), send, arg);
+			batch->is_lost = false;
+			batch->sent_ms = now_ms;
+			has_shrunk = has_shrunk || batch->record_count < old_record_count;
 		}
 		/*
 		 * Normally, the receipt for a batch proves that the receiver has the whole table as
@@ -114,8 +114,8 @@ static size_t resend(struct shared_feed *f, const struct shared_table *t, uint64
 		 * batch, so that no longer holds for this batch or those that follow.
 		 */
 		if (has_shrunk)
-			b->complete_ms = 0;
-		in_flight += b->is_received ? 0 : b->datagram_count;
+			batch->complete_ms = 0;
+		in_flight += batch->is_received ? 0 : batch->datagram_count;
 	}
 	return in_flight;
 }
@@ -152,7 +152,7 @@ void shared_feed_answer(struct shared_feed *f, const struct shared_message *m)
 		if (m->type == SHARED_MESSAGE_RECEIPT && b->id == m->batch)
 			b->is_received = true;
 		else if (b->sent_ms + REORDER_MS <= m->sent_ms)
-			b->is_lost = true;
+			b->is_lost = true; /* a request that was sent later has been answered */
 	}
 	drop_received(f);
 }
@@ -166,28 +166,28 @@ void shared_feed_touch(struct shared_feed *f, const struct shared_table *t, uint
 struct span shared_assembler_add(struct shared_assembler *a, const struct shared_message *m)
 {
 	unsigned fragment_count = ((unsigned)m->total + SHARED_BODY_BYTES - 1) / SHARED_BODY_BYTES;
-	struct shared_assembly *s = NULL;
+	struct shared_assembly *slot = NULL;
 
 	/* Find the record that the fragment belongs to, or else a free slot, or else evict one. */
-	for (size_t i = 0; i < SHARED_ASSEMBLIES && s == NULL; i++)
+	for (size_t i = 0; i < SHARED_ASSEMBLIES && slot == NULL; i++)
 		if (a->all[i].session == m->session && a->all[i].batch == m->batch &&
 		    a->all[i].link == m->link && a->all[i].total == m->total)
-			s = &a->all[i];
-	for (size_t i = 0; i < SHARED_ASSEMBLIES && s == NULL; i++)
+			slot = &a->all[i];
+	for (size_t i = 0; i < SHARED_ASSEMBLIES && slot == NULL; i++)
 		if (a->all[i].present == 0)
-			s = &a->all[i];
-	if (s == NULL) {
-		s = &a->all[a->next++ % SHARED_ASSEMBLIES];
-		s->present = 0;
+			slot = &a->all[i];
+	if (slot == NULL) {
+		slot = &a->all[a->next++ % SHARED_ASSEMBLIES];
+		slot->present = 0;
 	}
-	s->session = m->session;
-	s->batch = m->batch;
-	s->link = m->link;
-	s->total = m->total;
-	s->present |= (uint8_t)(1U << m->index); /* a bit for each fragment that has arrived */
-	memcpy(s->bytes + (size_t)m->index * SHARED_BODY_BYTES, m->body.data, m->body.len);
-	if (s->present != (1U << fragment_count) - 1)
+	slot->session = m->session;
+	slot->batch = m->batch;
+	slot->link = m->link;
+	slot->total = m->total;
+	slot->present |= (uint8_t)(1U << m->index); /* a bit for each fragment that has arrived */
+	memcpy(slot->bytes + (size_t)m->index * SHARED_BODY_BYTES, m->body.data, m->body.len);
+	if (slot->present != (1U << fragment_count) - 1)
 		return span_of(NULL, 0);
-	s->present = 0; /* the record is complete, so the slot is free again */
-	return span_of(s->bytes, s->total);
+	slot->present = 0; /* the record is complete, so the slot is free again */
+	return span_of(slot->bytes, slot->total);
 }

@@ -61,9 +61,12 @@ bool shared_record_read(struct wire *w, struct shared_record *out)
 	r.key = wire_raw(w, key_size);
 	r.writer = wire_raw(w, writer_size);
 	r.value = wire_raw(w, value_size);
-	if (wire_error(w) < 0 || r.topic >= SHARED_TOPICS_MAX || key_size > SHARED_KEY_BYTES ||
-	    value_size > SHARED_VALUE_BYTES || !heartbeat_name_is_valid(r.writer) ||
-	    r.keep_ms < r.expires_ms || r.stamp > INT64_MAX)
+	if (wire_error(w) < 0)
+		return false;
+	if (r.topic >= SHARED_TOPICS_MAX || key_size > SHARED_KEY_BYTES ||
+	    value_size > SHARED_VALUE_BYTES)
+		return false;
+	if (!heartbeat_name_is_valid(r.writer) || r.keep_ms < r.expires_ms || r.stamp > INT64_MAX)
 		return false;
 	*out = r;
 	return true;
@@ -257,24 +260,25 @@ void shared_table_release(struct shared_table *t)
 const struct shared_item *shared_table_put(struct shared_table *t, const struct shared_record *r,
 					   uint64_t wall_ms)
 {
-	struct shared_record fresh = *r;
+	struct shared_record version = *r;
 	struct shared_item *item = find_version(t, r);
 	const struct shared_record *victim = find_victim(t, r);
 
 	assert(r->topic < SHARED_TOPICS_MAX);
 	assert(r->value.len <= SHARED_VALUE_BYTES);
 	assert(heartbeat_name_is_valid(r->writer));
-	fresh.stamp = wall_ms;
+	version.stamp = wall_ms;
 	/* Keep it for at least KEEP_MS, to replace an earlier version that the writer has lost. */
-	fresh.keep_ms = r->expires_ms > wall_ms + KEEP_MS ? r->expires_ms : wall_ms + KEEP_MS;
+	version.keep_ms = r->expires_ms > wall_ms + KEEP_MS ? r->expires_ms : wall_ms + KEEP_MS;
 	/* It must follow all entries of the key, whatever the clock says. */
-	for (const struct shared_item *i = first_item(t, r->topic, r->key); i != NULL; i = i->next)
-		if (i->record.stamp >= fresh.stamp)
-			fresh.stamp = next_stamp(i->record.stamp);
+	for (const struct shared_item *other = first_item(t, r->topic, r->key); other != NULL;
+	     other = other->next)
+		if (other->record.stamp >= version.stamp)
+			version.stamp = next_stamp(other->record.stamp);
 	/* It must outlive the current version. */
-	if (item != NULL && item->record.keep_ms > fresh.keep_ms)
-		fresh.keep_ms = item->record.keep_ms;
-	item = store(t, &fresh, item);
+	if (item != NULL && item->record.keep_ms > version.keep_ms)
+		version.keep_ms = item->record.keep_ms;
+	item = store(t, &version, item);
 	if (victim != NULL)
 		shared_table_evict(t, victim);
 	/*
@@ -340,6 +344,7 @@ enum shared_merge shared_table_merge(struct shared_table *t, const struct shared
 	 */
 	if (item != NULL && (item->restamps_left > 0 || compare_versions(r, &item->record) <= 0))
 		return defend(t, item, r);
+	/* The key has no room for another writer, and r would be the first entry to go. */
 	if (victim != NULL && is_evicted_before(t, r, victim)) {
 		shared_table_evict(t, r); /* only notes its writer */
 		return SHARED_MERGE_KNOWN;
@@ -394,16 +399,16 @@ const struct shared_item *shared_table_find(const struct shared_table *t, uint8_
 /* Visit the items of one key. The callback may replace them, so each is looked up afresh. */
 static void each_writer(const struct tree_node *node, shared_item_fn *each, void *arg)
 {
-	char last[SHARED_NAME_BYTES + 1] = "";
+	char visited_writer[SHARED_NAME_BYTES + 1] = "";
 
 	for (;;) {
 		const struct shared_item *item = node->value;
 
-		while (item != NULL && strcmp(item->record.writer.data, last) <= 0)
+		while (item != NULL && strcmp(item->record.writer.data, visited_writer) <= 0)
 			item = item->next;
 		if (item == NULL)
 			return;
-		memcpy(last, item->record.writer.data, item->record.writer.len + 1);
+		memcpy(visited_writer, item->record.writer.data, item->record.writer.len + 1);
 		each(arg, item);
 	}
 }
