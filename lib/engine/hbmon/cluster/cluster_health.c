@@ -102,19 +102,25 @@ static void recall_name(const struct cluster_health *h, struct watched *watched)
 	}
 }
 
+/*
+ * Update the name of the monitor at an address. Until that monitor has given its name, recall the
+ * name from the shared state. Afterwards, store it there once.
+ */
 static void update_name(const struct cluster_health *h, struct watched *watched)
 {
-	const char *name = watched->link->name;
+	const char *link_name = watched->link->name;
 
-	if (name[0] == '\0' && watched->name[0] == '\0')
+	if (link_name[0] == '\0' && watched->name[0] == '\0')
 		recall_name(h, watched);
-	if (name[0] == '\0' || (watched->is_name_stored && strcmp(name, watched->name) == 0))
+	if (link_name[0] == '\0')
 		return;
-	copy_name(watched->name, span_str(name));
+	if (watched->is_name_stored && strcmp(link_name, watched->name) == 0)
+		return;
+	copy_name(watched->name, span_str(link_name));
 	watched->is_name_stored = true;
 	if (watched->link->role == SHARED_LINK_OTHER)
 		(void)shared_state_put(h->config.shared, SHARED_MONITOR, watched->key,
-				       span_str(name), clock_wall_ms() + name_lifetime_ms);
+				       span_str(link_name), clock_wall_ms() + name_lifetime_ms);
 }
 
 const char *cluster_health_name(const struct cluster_health *h, uint32_t link)
@@ -236,7 +242,10 @@ static void report_overdue(const struct cluster_health *h, struct watched *watch
 	watched->verdict = VERDICT_SUSPECT;
 }
 
-/* End the monitor's failure. A subject under its address or a former name is then removed. */
+/*
+ * Report a monitor as up if it was reported as suspect or down. If its events have used its address
+ * or a former name, then remove that subject.
+ */
 static void report_up(const struct cluster_health *h, struct watched *watched)
 {
 	struct subject *s;
@@ -265,18 +274,18 @@ static void introduce(const struct cluster_health *h, struct watched *watched)
  * monitor's. A difference must last for CONFIRM_DETECTS detection times.
  */
 static void check_roster(const struct cluster_health *h, struct watched *watched,
-			 struct shared_view v, uint64_t now_ms)
+			 struct shared_view view, uint64_t now_ms)
 {
-	struct subject *s = subject_of(h, watched);
-	bool is_degraded = s != NULL && s->suppression.is_degraded;
+	struct subject *subject = subject_of(h, watched);
+	bool is_degraded = subject != NULL && subject->suppression.is_degraded;
 	struct err why;
 
-	if (!v.is_settled || watched->link->roster.count == 0)
+	if (!view.is_settled || watched->link->roster.count == 0)
 		return; /* one of the rosters is not known yet */
 	if (!shared_sync_is_mismatched(h->sync, watched->link, now_ms)) {
 		watched->mismatch_due_ms = 0;
 		if (is_degraded)
-			(void)subject_set_degraded(s, false);
+			(void)subject_set_degraded(subject, false);
 		return;
 	}
 	if (watched->mismatch_due_ms == 0)
@@ -288,9 +297,9 @@ static void check_roster(const struct cluster_health *h, struct watched *watched
 		ERR_TEXT("its monitors differ from those of %s: it has %u with a quorum of %u, "
 			 "against %u and %u",
 			 shared_state_name(h->config.shared), watched->link->roster.count,
-			 watched->link->roster.quorum, v.count, v.quorum),
+			 watched->link->roster.quorum, view.count, view.quorum),
 		"use the same --observers and --quorum everywhere");
-	if (s == NULL) /* create its subject, so that it can be degraded */
+	if (subject == NULL) /* create its subject, so that it can be degraded */
 		post_monitor(h, watched, PEER_UP, "");
 	(void)subject_degrade(subject_of(h, watched),
 			      (struct event_cause){ .kind = CAUSE_MISCONFIGURED }, 0,
@@ -393,14 +402,16 @@ void cluster_health_set_faults(struct cluster_health *h, struct cluster_health_f
 		(void)snprintf(text + strlen(text), sizeof(text) - strlen(text),
 			       "%sits hook for %s failed (%s)", text[0] != '\0' ? "; " : "",
 			       faults.hook_subject, event_cause_text(faults.hook_cause, cause));
-	/*
-	 * Stop if the text is unchanged. If it is empty, go on all the same once the canary has had
-	 * its first success (is_canary_unproven has changed). That may end a degraded condition
-	 * from before a restart.
-	 */
-	if (strcmp(text, h->fault) == 0 &&
-	    (text[0] != '\0' || faults.is_canary_unproven == h->is_canary_unproven))
-		return;
+	if (strcmp(text, h->fault) == 0) {
+		if (text[0] != '\0')
+			return; /* the faults are unchanged */
+		/*
+		 * There is still no fault. Go on only for the canary's first success, which may end
+		 * a degraded condition from before a restart.
+		 */
+		if (faults.is_canary_unproven == h->is_canary_unproven)
+			return;
+	}
 	h->is_cut_off = is_cut_off;
 	h->is_canary_unproven = faults.is_canary_unproven;
 	h->withheld_due_ms = 0; /* list the subjects whose alerts are withheld at once */
@@ -474,43 +485,45 @@ static bool has_fault_ended(const struct cluster_health *h)
 }
 
 /* Report this monitor as up once, and as degraded while it has a fault. */
-static void check_self(struct cluster_health *h, struct shared_view v)
+static void check_self(struct cluster_health *h, struct shared_view view)
 {
 	const char *name = shared_state_name(h->config.shared);
-	struct subject *s = subject_table_find(h->config.subjects, span_str(name), SUBJECT_MONITOR);
+	struct subject *self =
+		subject_table_find(h->config.subjects, span_str(name), SUBJECT_MONITOR);
 	bool has_fault = h->fault[0] != '\0';
 
-	if (s == NULL || s->state != PEER_UP) {
-		if (!has_fault && v.count == 1)
+	if (self == NULL || self->state != PEER_UP) {
+		if (!has_fault && view.count == 1)
 			return; /* a healthy monitor that runs alone reports nothing */
-		if (!has_fault && v.live == 1 && !v.is_settled)
+		if (!has_fault && view.live == 1 && !view.is_settled)
 			return; /* it still waits for its first contact with another monitor */
 		post(h, &(struct event){ .name = name,
 					 .type = SUBJECT_MONITOR,
 					 .state = PEER_UP,
 					 .cause.kind = CAUSE_HEARD,
 					 .address = "-" });
-		s = subject_table_find(h->config.subjects, span_str(name), SUBJECT_MONITOR);
+		self = subject_table_find(h->config.subjects, span_str(name), SUBJECT_MONITOR);
 	}
 	/*
 	 * Report a fault unless the subject already shows it. is_report_current means that the
 	 * faults are unchanged since the last call, but the degraded condition may have been
 	 * cleared elsewhere.
 	 */
-	if (has_fault && !(h->is_report_current && s->suppression.is_degraded))
-		report_fault(h, s);
-	else if (!has_fault && s->suppression.is_degraded && has_fault_ended(h))
-		(void)subject_set_degraded(s, false);
+	if (has_fault && !(h->is_report_current && self->suppression.is_degraded))
+		report_fault(h, self);
+	else if (!has_fault && self->suppression.is_degraded && has_fault_ended(h))
+		(void)subject_set_degraded(self, false);
 	h->is_report_current = true;
 }
 
 /* --- The quorum. */
 
 /* Post an event if this monitor has lost or regained its quorum. */
-static void check_quorum(struct cluster_health *h, struct shared_view v)
+static void check_quorum(struct cluster_health *h, struct shared_view view)
 {
-	struct event e = { .name = shared_state_name(h->config.shared), .type = SUBJECT_QUORUM };
-	uint32_t not_overdue = v.count;
+	struct event change = { .name = shared_state_name(h->config.shared),
+				.type = SUBJECT_QUORUM };
+	uint32_t not_overdue = view.count;
 	const char *separator = "; no contact with";
 	char output[OUTPUT_BYTES];
 	bool has_changed;
@@ -522,14 +535,14 @@ static void check_quorum(struct cluster_health *h, struct shared_view v)
 	 * have missed their deadlines that the rest (not_overdue) are too few.
 	 */
 	if (h->is_quorum_down)
-		has_changed = v.live >= v.quorum;
+		has_changed = view.live >= view.quorum;
 	else
-		has_changed = v.is_settled && not_overdue < v.quorum;
+		has_changed = view.is_settled && not_overdue < view.quorum;
 	if (!has_changed)
 		return;
 	h->is_quorum_down = !h->is_quorum_down;
 	(void)snprintf(output, sizeof(output), "%u of %u monitors are live, and the quorum is %u",
-		       v.live, v.count, v.quorum);
+		       view.live, view.count, view.quorum);
 	/* If the quorum is lost, list the monitors that have missed their deadlines. */
 	for (uint32_t i = 0; h->is_quorum_down && i < h->sync->link_count; i++) {
 		if (h->all[i].verdict == NO_VERDICT)
@@ -538,10 +551,10 @@ static void check_quorum(struct cluster_health *h, struct shared_view v)
 			       separator, h->all[i].event_name);
 		separator = ",";
 	}
-	e.state = h->is_quorum_down ? PEER_DOWN : PEER_UP;
-	e.cause.kind = h->is_quorum_down ? CAUSE_ISOLATED : CAUSE_HEARD;
-	e.output = span_str(output);
-	post(h, &e);
+	change.state = h->is_quorum_down ? PEER_DOWN : PEER_UP;
+	change.cause.kind = h->is_quorum_down ? CAUSE_ISOLATED : CAUSE_HEARD;
+	change.output = span_str(output);
+	post(h, &change);
 }
 
 /* Update the states of all monitors and of the quorum. This runs periodically, and on changes. */
@@ -578,34 +591,35 @@ static enum verdict verdict_of(enum peer_state state)
  * Resume a monitor's or quorum's subject that was read from the journal. Forget it if it no longer
  * matches this monitor's name or an address in --observers.
  */
-static void restore_subject(void *arg, struct subject *s)
+static void restore_subject(void *arg, struct subject *subject)
 {
 	struct cluster_health *h = arg;
 	const char *address;
 
-	if (subject_type(s) == SUBJECT_QUORUM) {
-		if (strcmp(subject_name(s), shared_state_name(h->config.shared)) == 0)
-			h->is_quorum_down = s->state == PEER_DOWN;
+	if (subject_type(subject) == SUBJECT_QUORUM) {
+		if (strcmp(subject_name(subject), shared_state_name(h->config.shared)) == 0)
+			h->is_quorum_down = subject->state == PEER_DOWN;
 		else
-			subject_retire(s);
+			subject_retire(subject);
 	}
-	if (subject_type(s) != SUBJECT_MONITOR)
+	if (subject_type(subject) != SUBJECT_MONITOR)
 		return;
-	address = subject_last_event(s).address;
-	if (strcmp(subject_name(s), shared_state_name(h->config.shared)) == 0 &&
+	address = subject_last_event(subject).address;
+	if (strcmp(subject_name(subject), shared_state_name(h->config.shared)) == 0 &&
 	    (address == NULL || strcmp(address, "-") == 0))
 		return; /* this monitor's own subject, which has no address */
+	/* Give another monitor's subject to the first link with its address that has none. */
 	for (uint32_t i = 0; address != NULL && i < h->sync->link_count; i++) {
 		struct watched *watched = &h->all[i];
 
 		if (watched->event_name[0] == '\0' && strcmp(watched->address, address) == 0) {
-			copy_name(watched->event_name, span_str(subject_name(s)));
-			watched->verdict = verdict_of(s->state);
-			watched->cause = subject_last_event(s).reason.kind;
+			copy_name(watched->event_name, span_str(subject_name(subject)));
+			watched->verdict = verdict_of(subject->state);
+			watched->cause = subject_last_event(subject).reason.kind;
 			return;
 		}
 	}
-	subject_retire(s);
+	subject_retire(subject);
 }
 
 struct cluster_health *cluster_health_new(const struct cluster_health_config *config)

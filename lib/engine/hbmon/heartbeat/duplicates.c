@@ -101,22 +101,22 @@ static const char *address_or_dash(const struct address *a, char text[static ADD
 }
 
 /* Mark the sender as degraded, with a text that lists the addresses of its processes. */
-static void degrade(struct shared_name *n, struct subject *subject)
+static void degrade(struct shared_name *name, struct subject *subject)
 {
 	struct buf text = BUF_INIT(HEARTBEAT_OUTPUT_BYTES);
 	char address[ADDRESS_TEXT_BYTES];
 
 	buf_addf(&text, "several senders use this name: %s",
-		 address_or_dash(&n->sender->address, address));
-	for (size_t i = 0; i < n->count; i++)
-		if (is_duplicate(&n->all[i]))
-			buf_addf(&text, ", %s", address_or_dash(&n->all[i].address, address));
+		 address_or_dash(&name->sender->address, address));
+	for (size_t i = 0; i < name->count; i++)
+		if (is_duplicate(&name->all[i]))
+			buf_addf(&text, ", %s", address_or_dash(&name->all[i].address, address));
 	if (!subject->suppression.is_degraded) {
-		n->owns_condition = true; /* so report() clears it again */
-		log_warning("%s: %s", n->sender->name, text.data);
+		name->owns_condition = true; /* so report() clears it again */
+		log_warning("%s: %s", name->sender->name, text.data);
 	}
 	(void)subject_degrade(subject, (struct event_cause){ .kind = CAUSE_DUPLICATE },
-			      n->owns_condition ? DUPLICATES_WARNING : 0,
+			      name->owns_condition ? DUPLICATES_WARNING : 0,
 			      buf_span(&text)); /* fails only for a forgotten subject */
 	buf_release(&text);
 }
@@ -125,21 +125,21 @@ static void degrade(struct shared_name *n, struct subject *subject)
  * Set the sender's degraded condition while it has a duplicate, and clear it afterwards. A
  * condition that an operator has set is not cleared.
  */
-static void report(struct shared_name *n)
+static void report(struct shared_name *name)
 {
-	struct subject *subject = subject_table_find(n->owner->config.subjects,
-						     span_str(n->sender->name), SUBJECT_SENDER);
+	struct subject *subject = subject_table_find(name->owner->config.subjects,
+						     span_str(name->sender->name), SUBJECT_SENDER);
 
 	if (subject == NULL)
 		return;
 	/* The condition may have been cleared elsewhere, for example because the sender failed. */
-	n->owns_condition = n->owns_condition && subject->suppression.is_degraded;
-	if (has_duplicate(n)) {
-		if (n->sender->peer.state == PEER_UP)
-			degrade(n, subject);
-	} else if (n->owns_condition && clock_now_us() >= n->keep_until_us) {
+	name->owns_condition = name->owns_condition && subject->suppression.is_degraded;
+	if (has_duplicate(name)) {
+		if (name->sender->peer.state == PEER_UP)
+			degrade(name, subject);
+	} else if (name->owns_condition && clock_now_us() >= name->keep_until_us) {
 		/* No duplicate is left, or none has reappeared in time after a restart. */
-		n->owns_condition = false;
+		name->owns_condition = false;
 		(void)subject_set_degraded(subject, false); /* a degraded subject is up */
 	}
 }
@@ -161,6 +161,7 @@ static void schedule(const struct shared_name *n)
 		       loop_now_ms(c->loop) + c->rules->detect_us / 1000 / CHECKS_PER_DETECT + 1);
 }
 
+/* Return whether the record of an untracked process has been silent long enough to be dropped. */
 static bool is_obsolete(const struct shared_name *n, const struct duplicate *duplicate,
 			uint64_t now_us)
 {
@@ -169,7 +170,10 @@ static bool is_obsolete(const struct shared_name *n, const struct duplicate *dup
 
 	if (duplicate->has_ended)
 		return now_us - duplicate->heard_us > KEEP_DETECTS * detect_us;
-	/* The silence of a duplicate is examined, unless the name is down already. */
+	/*
+	 * Keep a confirmed duplicate, so that check() examines its silence, unless the sender is
+	 * down already.
+	 */
 	return (!duplicate->is_confirmed || n->sender->peer.state == PEER_DOWN) &&
 	       now_us - duplicate->heard_us > detect_us;
 }
@@ -199,35 +203,36 @@ static bool needs_examination(const struct shared_name *n, const struct duplicat
  */
 static void check(void *arg)
 {
-	struct shared_name *n = arg;
-	const struct duplicates_config *config = &n->owner->config;
+	struct shared_name *name = arg;
+	const struct duplicates_config *config = &name->owner->config;
 	uint64_t now_us = clock_now_us();
 
-	for (size_t i = n->count; i > 0; i--) {
-		const struct duplicate process = n->all[i - 1];
+	for (size_t i = name->count; i > 0; i--) {
+		const struct duplicate process = name->all[i - 1];
 
-		if (needs_examination(n, &process, now_us)) {
+		if (needs_examination(name, &process, now_us)) {
 			/* It swaps roles with the tracked process, which changes the records. */
-			config->examine(n->sender, &process);
+			config->examine(name->sender, &process);
 			break;
 		}
-		if (is_obsolete(n, &process, now_us)) {
-			remove_process(n, &n->all[i - 1]);
+		if (is_obsolete(name, &process, now_us)) {
+			remove_process(name, &name->all[i - 1]);
 			/* This changes the nonce of pings, so its pongs cannot be replayed. */
-			n->sender->peer.changes++;
+			name->sender->peer.changes++;
 		}
 	}
-	if (!has_duplicate(n))
-		report(n);
-	else if (n->sender->peer.state == PEER_UP)
-		config->notify(n->sender); /* tell the tracked process about its duplicates */
+	if (!has_duplicate(name))
+		report(name);
+	else if (name->sender->peer.state == PEER_UP)
+		config->notify(name->sender); /* tell the tracked process about its duplicates */
 	/* Go on while records remain, or a degraded condition that this module must clear. */
-	if (n->count > 0 || n->owns_condition) {
-		schedule(n);
+	if (name->count > 0 || name->owns_condition) {
+		schedule(name);
 		return;
 	}
-	tree_remove(&n->owner->names, tree_find(&n->owner->names, span_str(n->sender->name)));
-	free_name(n);
+	tree_remove(&name->owner->names,
+		    tree_find(&name->owner->names, span_str(name->sender->name)));
+	free_name(name);
 }
 
 /* --- Records. */
@@ -267,34 +272,34 @@ void duplicates_free(struct duplicates *d)
 
 void duplicates_add_answer(struct duplicates *d, struct sender *s, const struct duplicate *process)
 {
-	struct shared_name *n = find_or_add_name(d, s);
-	struct duplicate *duplicate = find_process(n, process->incarnation);
-	/* The previous record of the process. For a new process, its incarnation is 0. */
-	struct duplicate before = { .first_sent_us = process->last_sent_us };
+	struct shared_name *name = find_or_add_name(d, s);
+	struct duplicate *duplicate = find_process(name, process->incarnation);
+	/* The previous record of the process. Its incarnation stays 0 if there is none. */
+	struct duplicate previous = { .first_sent_us = process->last_sent_us };
 
 	if (duplicate != NULL)
-		before = *duplicate;
+		previous = *duplicate;
 	else
-		duplicate = add_process(n);
+		duplicate = add_process(name);
 	if (duplicate == NULL)
 		return; /* all records are in use */
-	if (process->last_sent_us < before.last_sent_us)
+	if (process->last_sent_us < previous.last_sent_us)
 		return; /* a later answer has overtaken this one, or the process has ended */
-	if (before.incarnation != 0 && process->last_sent_us == before.last_sent_us)
+	if (previous.incarnation != 0 && process->last_sent_us == previous.last_sent_us)
 		return; /* a known process, whose last answer has arrived again */
 	*duplicate = *process;
-	duplicate->first_sent_us = before.first_sent_us;
+	duplicate->first_sent_us = previous.first_sent_us;
 	if (duplicate->address.size == 0)
-		duplicate->address = before.address;
+		duplicate->address = previous.address;
 	duplicate->view = LOCATE_SILENT;
 	duplicate->has_ended = false;
 	/* A process that overlaps for longer than a handover is a duplicate. */
-	duplicate->is_confirmed = before.is_confirmed ||
+	duplicate->is_confirmed = previous.is_confirmed ||
 				  duplicate->last_sent_us - duplicate->first_sent_us >=
 					  DUPLICATES_HANDOVER_DETECTS * d->config.rules->detect_us;
-	if (is_duplicate(duplicate) && !is_duplicate(&before)) {
-		n->keep_until_us = 0; /* stop waiting for a duplicate from before a restart */
-		report(n);
+	if (is_duplicate(duplicate) && !is_duplicate(&previous)) {
+		name->keep_until_us = 0; /* stop waiting for a duplicate from before a restart */
+		report(name);
 	}
 }
 

@@ -136,15 +136,16 @@ static bool send_report(const struct job_reporter *reporter, struct heartbeat *h
 /* Send the next report, if any. Return false if the attempt is complete or has failed. */
 static bool send_next(struct job_reporter *reporter)
 {
-	size_t after = reporter->next_offset;
-	struct heartbeat h;
+	size_t end_offset = reporter->next_offset;
+	struct heartbeat report;
 
-	while (read_report(reporter, &after, &h)) {
-		if (h.type == HEARTBEAT_JOB_END || !reporter->has_ended) {
+	while (read_report(reporter, &end_offset, &report)) {
+		/* Once the job has ended, skip its start report, which the end report implies. */
+		if (report.type == HEARTBEAT_JOB_END || !reporter->has_ended) {
 			reporter->state = REPORTER_SENDING;
-			return send_report(reporter, &h);
+			return send_report(reporter, &report);
 		}
-		reporter->next_offset = after; /* the end implies the start */
+		reporter->next_offset = end_offset;
 	}
 	reporter->state = REPORTER_IDLE;
 	return !reporter->has_ended;
@@ -303,6 +304,10 @@ static void on_resolved(void *arg, const struct lookup *found)
 	connect_next(reporter);
 }
 
+/*
+ * Begin the next attempt by resolving the monitor's name, or give up on an address whose connect
+ * has timed out.
+ */
 static void on_timer(void *arg)
 {
 	struct job_reporter *reporter = arg;

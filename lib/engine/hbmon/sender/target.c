@@ -301,17 +301,17 @@ static struct target *allocate(struct local_sender *sender, struct span text, bo
 	return t;
 }
 
-/* Free the retired targets whose connections have ended. */
-static void prune_retired(struct target *t)
+/* Free the disconnected targets in the list of retired targets that follows last_kept. */
+static void prune_retired(struct target *last_kept)
 {
-	while (t->retired != NULL) {
-		struct target *old = t->retired;
+	while (last_kept->retired != NULL) {
+		struct target *old = last_kept->retired;
 
 		if (old->is_connected) {
-			t = old;
+			last_kept = old;
 			continue;
 		}
-		t->retired = old->retired;
+		last_kept->retired = old->retired;
 		old->retired = NULL;
 		target_free(old);
 	}
