@@ -261,63 +261,66 @@ static bool becomes_suspect(const struct subject *shown, bool is_reported_exit, 
  * Show as much of the job's evaluated state as this monitor can be sure of. A failure that is not
  * certain yet, or has occurred fewer times than the setting `fall`, is at most shown as suspect.
  */
-static void publish(struct job_publisher *p, const struct job_view *v,
+static void publish(struct job_publisher *p, const struct job_view *view,
 		    const struct job_monitor_status *monitor)
 {
-	const struct job_state *state = &v->state;
+	const struct job_state *state = &view->state;
 	const struct subject *shown = find_subject(p); /* NULL if the job has no state yet */
-	struct job_result r = state->result;
-	bool is_missed = state->missed_ms != 0, has_deadline = v->rule.needs_success;
+	struct job_result result = state->result;
+	bool is_missed = state->missed_ms != 0, has_deadline = view->rule.needs_success;
 	/* It has failed, but fewer times in a row than it takes to be down. */
-	bool is_below_fall = state->failures > 0 && state->failures < v->rule.fall;
+	bool is_below_fall = state->failures > 0 && state->failures < view->rule.fall;
 	/* The failing exit statuses that the job has reported suffice to make it down. */
-	bool is_down_by_exits = r.cause == PEER_EXIT && state->exits >= v->rule.fall;
+	bool is_down_by_exits = result.cause == PEER_EXIT && state->exits >= view->rule.fall;
 	bool is_awaiting_reports, is_inferred, is_confirmed_failure;
 
 	/*
 	 * A missed due time replaces the result of the last run. The exception is a job with a
 	 * deadline whose last run has failed, because that failure explains the miss.
 	 */
-	if (is_missed && !(has_deadline && r.state == PEER_DOWN))
-		r = (struct job_result){ .state = PEER_DOWN,
-					 .cause = PEER_MISSED,
-					 .id = state->missed_ms };
-	if (r.state == PEER_UP)
+	if (is_missed && !(has_deadline && result.state == PEER_DOWN))
+		result = (struct job_result){ .state = PEER_DOWN,
+					      .cause = PEER_MISSED,
+					      .id = state->missed_ms };
+	if (result.state == PEER_UP)
 		p->excused_until_ms = 0; /* it may get extra time after the next network outage */
-	is_awaiting_reports = may_reports_follow(p, monitor, &r, is_missed);
-	is_inferred = is_missed || r.cause != PEER_EXIT;
+	is_awaiting_reports = may_reports_follow(p, monitor, &result, is_missed);
+	is_inferred = is_missed || result.cause != PEER_EXIT;
 
 	/*
 	 * A monitor that has lost its disk must not take a partial history for a recovery. Until
 	 * the other monitors' records have arrived, it shows only a run that was reported to it.
 	 */
-	if (shown == NULL && !monitor->cluster.is_settled && (r.id == 0 || r.id != p->reported_run))
+	if (shown == NULL && !monitor->cluster.is_settled &&
+	    (result.id == 0 || result.id != p->reported_run))
 		return;
 	/* A new failure that is inferred from a missing report may be due to a network outage. */
-	if (r.state == PEER_DOWN && is_inferred && !is_down(shown) &&
-	    awaits_canary(p, v, monitor, r))
+	if (result.state == PEER_DOWN && is_inferred && !is_down(shown) &&
+	    awaits_canary(p, view, monitor, result))
 		return;
-	if (r.cause == PEER_NO_CAUSE) { /* no run has an outcome yet */
+	if (result.cause == PEER_NO_CAUSE) { /* no run has an outcome yet */
 		if (shown == NULL || monitor->cluster.is_settled)
-			show(p, v, &r);
+			show(p, view, &result);
 		return;
 	}
 
-	is_confirmed_failure = r.state == PEER_DOWN && !is_below_fall && !is_awaiting_reports &&
+	is_confirmed_failure = result.state == PEER_DOWN && !is_below_fall &&
+			       !is_awaiting_reports &&
 			       monitor->cluster.live >= monitor->cluster.quorum;
-	if (r.state == PEER_UP || is_confirmed_failure) {
-		show(p, v, &r);
+	if (result.state == PEER_UP || is_confirmed_failure) {
+		show(p, view, &result);
 	} else if (is_down_by_exits && !is_missed) {
-		show(p, v, &r); /* the job has reported these failures, so they need no quorum */
-	} else if (is_down_by_exits && !has_deadline && !is_shown(shown, &r)) {
+		/* The job has reported these failures itself, so they need no quorum. */
+		show(p, view, &result);
+	} else if (is_down_by_exits && !has_deadline && !is_shown(shown, &result)) {
 		/* The miss is not certain yet, but the failed run is, so show that instead. */
-		show(p, v, &state->result);
+		show(p, view, &state->result);
 	} else {
-		bool is_reported_exit = r.cause == PEER_EXIT && !is_missed;
+		bool is_reported_exit = result.cause == PEER_EXIT && !is_missed;
 
 		if (becomes_suspect(shown, is_reported_exit, is_below_fall, is_awaiting_reports)) {
-			r.state = PEER_SUSPECT;
-			show(p, v, &r);
+			result.state = PEER_SUSPECT;
+			show(p, view, &result);
 		}
 	}
 }
@@ -341,26 +344,26 @@ static void await_backlog(struct job_publisher *p, const struct job_view *v, uin
 static bool holds_failure(struct job_publisher *p, const struct job_state *state, bool is_settled,
 			  uint64_t now_ms)
 {
-	const struct job_result *r = &state->result;
-	const struct subject *s = find_subject(p);
+	const struct job_result *result = &state->result;
+	const struct subject *shown = find_subject(p);
 
-	if (r->state != PEER_DOWN)
+	if (result->state != PEER_DOWN)
 		return false;
-	if (r->id == p->reported_run)
+	if (result->id == p->reported_run)
 		return false; /* the run has reported its end to this process */
-	if (is_down(s))
+	if (is_down(shown))
 		return false; /* the job is shown as down already */
-	if (s != NULL && s->state == PEER_SUSPECT && r->cause == PEER_GONE)
+	if (shown != NULL && shown->state == PEER_SUSPECT && result->cause == PEER_GONE)
 		return false; /* the job has already waited for this run to reconnect */
 	/*
 	 * Start the wait once for each failed run; held_run is the run that it was last started
 	 * for. A run that has only just failed needs no such wait.
 	 */
-	if (r->id != p->held_run && state->outcome_ms + RECENT_MS <= now_ms) {
-		p->held_run = r->id;
+	if (result->id != p->held_run && state->outcome_ms + RECENT_MS <= now_ms) {
+		p->held_run = result->id;
 		p->held_until_ms = clock_now_ms() + JOB_CATCH_UP_MS;
 	}
-	return !is_settled || (r->id == p->held_run && clock_now_ms() < p->held_until_ms);
+	return !is_settled || (result->id == p->held_run && clock_now_ms() < p->held_until_ms);
 }
 
 /* Return whether the records contain the failure that an event shows, or something after it. */
@@ -373,6 +376,7 @@ static bool accounts_for(const struct job_view *v, const struct event *failure)
 		return true;
 	if (v->all.is_renewed && v->all.declared_ms > failure->since_ms)
 		return true; /* the failure belongs to a declaration that has ended */
+	/* The event's incarnation is the missed due time, or else the ID of the failed run. */
 	if (failure->reason.kind == CAUSE_MISSED)
 		return v->state.last_start_ms + early_ms >= failure->incarnation;
 	return run != NULL && (run->phase == JOB_ENDED || failure->reason.kind != CAUSE_EXIT);
@@ -387,11 +391,12 @@ static bool awaits_success(struct job_publisher *p, const struct job_view *v)
 	const struct subject *s = find_subject(p);
 	struct event failure;
 
+	/* The restored failure ends with the job's first change to another state. */
 	p->is_restored_down = p->is_restored_down && s != NULL && s->state == PEER_DOWN;
 	if (!p->is_restored_down)
 		return false;
 	if (v->state.failures >= v->rule.fall)
-		return false;
+		return false; /* the records show the job as down too */
 	failure = subject_last_event(s);
 	return !accounts_for(v, &failure);
 }

@@ -162,9 +162,7 @@ static void on_canary_result(void *arg, const struct probe_result *result)
 	/* waiting_since_us is the time at which a waiting check failed, and 0 for other checks. */
 	for (struct probe *check = runner->checks; check != NULL; check = check->next) {
 		if (check->waiting_since_us > runner->canary_started_us && !has_failed) {
-			/*
-			 * The canary passed, but it started before this check failed, so ask again.
-			 */
+			/* The canary passed, but it started before this check failed. */
 			probe_runner_ask_canary(runner);
 		} else if (check->waiting_since_us != 0) {
 			/* The timer delivers the result that has been waiting. */
@@ -198,10 +196,11 @@ struct probe_canary *probe_runner_canary(struct probe_runner *r)
 void probe_warn(struct probe_result *result, enum probe_warning warning,
 		enum event_cause_kind cause, const char *text)
 {
+	/* This is true if the result has no warning yet, other than that some addresses fail. */
 	bool is_first_appended = (result->warnings & ~(1U << PROBE_WARNING_PARTIAL)) == 0;
 	struct err before = result->detail;
 
-	if (result->outcome == PROBE_PASSED)
+	if (result->outcome == PROBE_PASSED) /* the first warning supplies the cause */
 		result->cause.kind = cause;
 	/* Shorten a command's output or a list of failed addresses, so that all warnings fit. */
 	if (is_first_appended && strlen(before.text) > LEADING_BYTES)
@@ -424,7 +423,8 @@ static void on_command_end(void *arg, const struct child_result *end)
 		result.cause.kind = CAUSE_NO_RESPONSE;
 		(void)err_set(&result.detail, 0, "no response within %s",
 			      num_duration_text(p->spec->timeout_ms, time));
-		(void)report_survivor(p, &result); /* without one, the detail stays */
+		/* If a process has survived SIGKILL, name it in the detail instead. */
+		(void)report_survivor(p, &result);
 	} else if (first_line.len == 0) {
 		(void)err_set(&result.detail, 0, "exit status %u", end->code);
 	} else {
@@ -442,7 +442,7 @@ static void on_command_end(void *arg, const struct child_result *end)
 /* Start the check's command. On failure, store the reason in p->start_failure and return false. */
 static bool start_command(struct probe *p)
 {
-	struct probe_runner *r = p->runner;
+	struct probe_runner *runner = p->runner;
 	struct child_config command = { .shell = p->spec->command,
 					.streams = { CHILD_DEV_NULL, CHILD_PIPE, CHILD_INHERIT },
 					.has_group = true,
@@ -455,19 +455,19 @@ static bool start_command(struct probe *p)
 
 	if (report_survivor(p, &p->start_failure))
 		return false; /* a process of an earlier check cannot be killed */
-	if (r->children == NULL)
-		r->children = child_loop_new(r->loop);
-	if (r->watchdog != NULL) {
-		/* A contained command is known to the watchdog, and its stderr is captured too. */
+	if (runner->children == NULL)
+		runner->children = child_loop_new(runner->loop);
+	if (runner->watchdog != NULL) {
+		/* Register the command with the watchdog, and capture its standard error too. */
 		watchdog_remove(p->watched); /* of an earlier try */
-		p->watched = watchdog_add(r->watchdog, 0);
+		p->watched = watchdog_add(runner->watchdog, 0);
 		command.pid_out = &p->watched->pid;
 		command.streams[STDERR_FILENO] = CHILD_PIPE;
 	}
 	buf_reset(&p->output);
 	error = trust_check_command(command.shell, NULL, NULL);
 	if (error == 0)
-		error = child_loop_start(r->children, &command, &calls, &p->task);
+		error = child_loop_start(runner->children, &command, &calls, &p->task);
 	if (error < 0) {
 		set_unchecked(&p->start_failure);
 		(void)child_explain(NULL, error, &p->start_failure.detail);

@@ -377,23 +377,23 @@ static void start_exchange(struct probe_attempt *a)
 static void start_tls(struct probe_attempt *a)
 {
 	char packet[PACKET_BYTES];
-	int64_t n = stream_read(a->stream, packet, sizeof(packet));
+	int64_t received = stream_read(a->stream, packet, sizeof(packet));
 	struct span request = { 0 };
-	bool is_closed = n <= 0 && n != -EAGAIN;
+	bool is_closed = received <= 0 && received != -EAGAIN;
 	int fd = stream_fd(a->stream);
-	int r;
+	int progress;
 
 	a->phase = PROBE_PHASE_EXCHANGE;
 	stream_watch(a->stream, LOOP_READABLE);
 	/* a->body collects all that the server has sent so far. */
-	buf_add(&a->body, span_of(packet, n > 0 ? (size_t)n : 0));
-	/* r is negative if the server refuses, and 1 if it awaits the handshake. */
-	r = probe_http_starttls(kind_of(a)->dialog, buf_span(&a->body), &request);
-	if (r < 0 || is_closed || buf_error(&a->body) < 0)
+	buf_add(&a->body, span_of(packet, received > 0 ? (size_t)received : 0));
+	/* progress is negative if the server refuses, 1 if it awaits the handshake, or else 0. */
+	progress = probe_http_starttls(kind_of(a)->dialog, buf_span(&a->body), &request);
+	if (progress < 0 || is_closed || buf_error(&a->body) < 0)
 		end_attempt(a, PROBE_FAILED, CAUSE_TLS, HTTP_NO_STARTTLS_REASON);
-	else if (r == 1)
+	else if (progress == 1)
 		start_exchange(a);
-	else if (request.len > 0 && !a->has_asked) /* it is ready to be asked */
+	else if (request.len > 0 && !a->has_asked) /* ask the server for TLS, once */
 		a->has_asked = send(fd, request.data, request.len, MSG_NOSIGNAL) > 0;
 }
 
