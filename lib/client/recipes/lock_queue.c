@@ -154,7 +154,7 @@ static size_t drop_running_markers(struct lock_entry *entries, size_t count)
 	size_t kept = 0;
 
 	for (size_t i = 0; i < count; i++) {
-		/* A marker sorts directly after its holder's entry, if that still exists. */
+		/* A marker (has_failed) sorts directly after its holder's entry, if any. */
 		bool is_running = entries[i].has_failed && !entries[i].is_confirmed && kept > 0 &&
 				  entries[kept - 1].token == entries[i].token &&
 				  span_equal(entries[kept - 1].name, entries[i].name);
