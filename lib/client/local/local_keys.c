@@ -173,6 +173,7 @@ static int find_current(struct local_scan *s, struct rows_entry *row, struct err
 	return r;
 }
 
+/* Make `key` the scan's current key. Return -EBADMSG if it is invalid or out of order. */
 static int move_to(struct local_scan *s, struct span key, struct err *err)
 {
 	int order = span_compare(key, buf_span(&s->key));
@@ -240,9 +241,9 @@ static int load_past(struct local_scan *s, struct err *err)
 	local_state_key_number(l, s->revision + 1);
 	r = local_state_seek(l, ROWS_BACKWARD, &row, err);
 	if (r <= 0 || !span_starts(row.key, span_of(l->row_key.data, prefix_size)))
-		return r < 0 ? r : 0;
+		return r < 0 ? r : 0; /* an error, or this key has no such version */
 	w = wire_reader(row.value);
-	replaced_revision = wire_u64(&w);
+	replaced_revision = wire_u64(&w); /* it precedes the encoded version */
 	if (replaced_revision <= s->revision) /* it was already gone by then */
 		return wire_error(&w) < 0 ? fail_malformed(err) : 0;
 	return load_version(s, span_from(row.value, sizeof(uint64_t)), err);
@@ -301,6 +302,7 @@ int local_scan_next(struct local_scan *s, struct err *err)
 		return 0; /* the range is a single key */
 	if (s->revision == 0)
 		return next_current(s, err);
+	/* At an old revision, skip the keys that did not exist then, for which r is 0. */
 	r = s->is_started ? 0 : find_past_key(s, err);
 	while (r == 0 && !is_over)
 		r = step_at_revision(s, &is_over, err);
@@ -596,7 +598,7 @@ int local_keys_trim(struct local_state *l, uint64_t bytes, struct err *err)
 		if (!is_obsolete && !must_compact)
 			return 0;
 		if (dropped_bytes >= bytes)
-			return 1;
+			return 1; /* more is left for another call */
 		/* This revision stays readable, because a read needs only the later changes. */
 		head->trimmed = change.revision;
 		if (change.revision > head->compacted)

@@ -48,17 +48,18 @@ static bool read_value(struct salvage *s, const struct local_version *v)
 static bool read_key(struct salvage *s, struct local_version *v, struct local_lease *lease_out)
 {
 	bool has_value = false;
-	int found = -1;
+	int r = -1;
 
 	for (int i = 0; i < READ_ATTEMPTS && !has_value; i++)
 		has_value = read_value(s, v);
 	v->item.value = buf_span(&s->value);
 	if (!has_value || v->item.lease == 0)
 		return has_value;
+	/* local_leases_find returns 1 if the lease exists, and raises over_count if it is over. */
 	s->from.over_count = 0;
-	for (int i = 0; i < READ_ATTEMPTS && found < 0; i++)
-		found = local_leases_find(&s->from, v->item.lease, lease_out, NULL);
-	return found > 0 && s->from.over_count == 0;
+	for (int i = 0; i < READ_ATTEMPTS && r < 0; i++)
+		r = local_leases_find(&s->from, v->item.lease, lease_out, NULL);
+	return r > 0 && s->from.over_count == 0;
 }
 
 /* Copy the lease of a key, unless the new store has it already. An ID of 0 means no lease. */
@@ -181,7 +182,7 @@ static int copy_store(struct salvage *s, const struct rows_config *config, struc
 	int r = local_state_open(s->from.state, &old, err);
 
 	if (r == -EBADMSG || r == -EPROTO || r == -ENOENT)
-		return 0;
+		return 0; /* the file is damaged, in another format or missing: copy nothing */
 	return r < 0 ? r : copy_keys(s, err);
 }
 

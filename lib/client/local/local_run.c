@@ -23,7 +23,7 @@ static int next_live(struct local_leases *leases, struct local_scan *scan, struc
 
 	while ((r = local_scan_next(scan, err)) > 0) {
 		r = local_leases_check(leases, &scan->version, true, err);
-		if (r <= 0)
+		if (r <= 0) /* 0: the key has no lease, or one that is not over */
 			return r < 0 ? r : 1;
 	}
 	return r;
