@@ -100,7 +100,7 @@ static enum store_result confirm_end(struct break_context *b, const struct holde
 	}
 	result = read_entry(b, holder, holder->seen_revision);
 	if (result == STORE_DONE && b->reply.item_count == 1)
-		return STORE_DONE;
+		return STORE_DONE; /* the history still has the entry, so it was not lost */
 	if (result == STORE_REFUSED && b->reply.error == KV_ERR_COMPACTED && is_loss_excluded)
 		return STORE_DONE; /* a busy Kubernetes store discards its history that soon */
 	if (result != STORE_DONE && result != STORE_REFUSED)
@@ -187,7 +187,7 @@ static enum store_result poll_holder(struct break_context *b, struct holder *hol
 {
 	enum store_result result = read_entry(b, holder, 0);
 	struct lock_entry entry;
-	bool is_asked;
+	bool has_request;
 
 	if (result != STORE_DONE)
 		return result;
@@ -199,19 +199,22 @@ static enum store_result poll_holder(struct break_context *b, struct holder *hol
 	if (!lock_entry_parse(&b->reply.items[0], &entry))
 		return STORE_DONE; /* someone has overwritten it, so wait for its deletion */
 	holder->kind = entry.kind;
-	if (entry.kind == LOCK_KEPT)
+	if (entry.kind == LOCK_KEPT) /* a detached lock has no process to ask */
 		return revoke_lease(b, holder, entry.lease);
 	if (entry.kind == LOCK_STUCK) {
 		report_stuck(b, &entry);
 		holder->is_settled = true;
 		return STORE_DONE;
 	}
-	/* This is checked at each poll, because a restore or a failover can undo the request. */
-	is_asked = b->reply.items[0].mod_revision > entry.token;
+	/*
+	 * An entry that was modified after its creation (token) has the request to release the
+	 * lock. Check that at each poll, because a restore or a failover can undo the request.
+	 */
+	has_request = b->reply.items[0].mod_revision > entry.token;
 	prepare_request(b, entry); /* the next call on the store invalidates the entry's spans */
-	if (entry.kind == LOCK_OUTLASTS)
+	if (entry.kind == LOCK_OUTLASTS) /* the holder has --keep-running */
 		read_expiry(b, holder, entry.lease);
-	return is_asked ? STORE_DONE : send_request(b, holder, &entry);
+	return has_request ? STORE_DONE : send_request(b, holder, &entry);
 }
 
 /* Poll all holders in turn, until each is settled or a poll fails. */
@@ -288,8 +291,9 @@ static enum exit_code clear_failure(struct break_context *b, uint64_t token)
 }
 
 /*
- * Break the holders, and then clear the failures that existed before. A holder that is broken here
- * may become a new failure, so in this order the lock stays halted throughout.
+ * Break the holders, and then clear the failures that existed before. A token other than 0 selects
+ * only that holder or failure. A holder that is broken here may become a new failure, so in this
+ * order the lock stays halted throughout.
  */
 static enum exit_code break_and_clear(struct break_context *b, uint64_t token)
 {
