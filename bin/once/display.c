@@ -118,6 +118,7 @@ static size_t count_done(const struct runbook *rules)
 	return count;
 }
 
+/* Say whether the script starts or resumes. Many done steps get one line instead of one each. */
 static void show_beginning(struct display *d)
 {
 	const struct once_run *run = &d->call->run;
@@ -147,6 +148,7 @@ static void warn_of_abandoned(struct once_run *other)
 
 /* --- Steps. */
 
+/* Count a step that is skipped because it is done, and show when and where it ran. */
 static void show_skipped(struct display *d, uint32_t step)
 {
 	const struct once_step *s = d->call->run.steps[step];
@@ -266,7 +268,10 @@ static void show_finish(const struct display *d)
 		     d->skipped);
 }
 
-/* Return where the call has stopped, as in "at build". */
+/*
+ * Return where the call has stopped, as in "at build". In step numbers, RUNBOOK_SCRIPT means none.
+ * If no step has stopped the script, name any step that it has used wrongly (misused).
+ */
 static const char *place_of_stop(const struct display *d)
 {
 	struct once_run *run = &d->call->run;
@@ -277,7 +282,7 @@ static const char *place_of_stop(const struct display *d)
 		return arena_join(&run->texts, "at ",
 				  d->misused[0] == '\0' ? "an invalid step" : d->misused, "");
 	if (runbook_is_within(&run->rules, current, step))
-		step = current;
+		step = current; /* an inner step is the more exact place */
 	return step == RUNBOOK_SCRIPT ? "between steps"
 				      : arena_join(&run->texts, "at ", run->steps[step]->path, "");
 }
@@ -311,6 +316,10 @@ static void show_other_doubts(const struct display *d)
 	}
 }
 
+/*
+ * Show why and where an unfinished script has stopped, and how to resume it, unless an earlier
+ * message has already given other advice (has_hint).
+ */
 static void show_stop(struct display *d, const struct run_progress *p)
 {
 	const struct once_run *run = &d->call->run;

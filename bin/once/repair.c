@@ -78,23 +78,22 @@ static bool accepts_result(const struct once_step *s, bool adds_value)
 }
 
 /*
- * Check that the step may be marked as done, with or without --result, and store the mark.
- *
- * has_call means that the script is being executed now, and was_waiting that it has reached this
- * manual step and waited for the mark.
+ * Check that the step may be marked as done, with or without --result, and store the mark. Warn if
+ * the step was waiting for the mark, but its script is no longer running.
  */
 static enum exit_code mark(const struct mark_config *c, struct once_run *run, uint32_t step)
 {
 	const struct once_step *s = run->steps[step];
-	bool has_call = run->record.state == REQUEST_RUNNING, was_waiting = s->is_stored_waiting;
-	struct runbook_decision d = runbook_mark(&run->rules, step, has_call);
+	bool is_script_running = run->record.state == REQUEST_RUNNING;
+	bool was_waiting = s->is_stored_waiting;
+	struct runbook_decision decision = runbook_mark(&run->rules, step, is_script_running);
 	/* A step that is already done may still be given the value that it lacks. */
-	bool adds_value = d.reason == RUNBOOK_IS_DONE && d.subject == step && c->result != NULL &&
-			  !s->details.has_value;
+	bool adds_value = decision.reason == RUNBOOK_IS_DONE && decision.subject == step &&
+			  c->result != NULL && !s->details.has_value;
 	enum exit_code code;
 
-	if (d.action == RUNBOOK_STOP && !adds_value)
-		return refuse(run, d);
+	if (decision.action == RUNBOOK_STOP && !adds_value)
+		return refuse(run, decision);
 	/* Refuse a --result that the script would not read, and require one that it needs. */
 	if (c->result != NULL && !accepts_result(s, adds_value)) {
 		log_error_hint(LOG_TEXT("%s: step %s: it has no --value, so the script would "
@@ -114,7 +113,7 @@ static enum exit_code mark(const struct mark_config *c, struct once_run *run, ui
 	code = run_repair_mark(run, step, sign_note(run, c->note),
 			       c->result == NULL ? NULL
 						 : arena_join(&run->texts, c->result, "\n", ""));
-	if (code == EXIT_YES && was_waiting && !has_call)
+	if (code == EXIT_YES && was_waiting && !is_script_running)
 		log_warning_hint(LOG_TEXT("%s: no call is waiting for this mark", run->key),
 				 "repeat the run's call");
 	return code;
@@ -162,6 +161,7 @@ static enum exit_code run_mark(const void *given, struct opt_operands operands, 
 
 /* --- Repeating a step. */
 
+/* After a step is forgotten, warn that the later steps stay done, and name the first of them. */
 static void warn_of_later_steps(struct once_run *run, uint32_t step)
 {
 	for (const uint32_t *later = once_run_in_order(run); *later != RUNBOOK_SCRIPT; later++) {
@@ -206,6 +206,7 @@ static void warn_of_kept_id(struct once_run *run, uint32_t step)
 
 enum exit_code repair_forget(struct once_run *run, uint32_t step)
 {
+	/* The warnings depend on the states before runbook_forget changes them. */
 	const uint32_t *crashed = crashed_within(run, step);
 	bool was_done = runbook_is_done(&run->rules, step);
 	struct runbook_decision d =

@@ -102,10 +102,10 @@ static void add_bar(struct row *row, const struct timeline *t, size_t index, uin
 static void add_state(struct row *row, const struct once_run *run, uint32_t step)
 {
 	const struct step_record *r = once_run_record(run, step);
-	bool is_no = r->state == STEP_DONE && r->code != 0;
+	bool has_answered_no = r->state == STEP_DONE && r->code != 0;
 
 	row_text(row, "step", span_str(run->steps[step]->path));
-	row_text(row, "state", span_str(is_no ? "answered" : step_state_names[r->state]));
+	row_text(row, "state", span_str(has_answered_no ? "answered" : step_state_names[r->state]));
 	if (r->state == STEP_DONE || r->state == STEP_FAILED)
 		row_number(row, "code", r->code);
 	else
@@ -214,6 +214,7 @@ static void add_history(struct buf *out, const struct step_details *details)
 {
 	uint64_t attempt = details->attempts;
 
+	/* The history has only the latest events, newest first. Count back to before them. */
 	for (size_t i = 0; i < details->history_count; i++)
 		attempt -= details->history[i].kind == STEP_EVENT_ATTEMPT;
 	for (size_t i = details->history_count; i-- > 0;) {
