@@ -55,21 +55,27 @@ static void refuse(struct database_request *reply, enum kv_error error)
 	database_request_add_number(reply, error);
 }
 
-/* Evaluate KEY END TARGET RESULT OPERAND. The numbers of a missing key count as 0. */
+/*
+ * Evaluate the condition KEY END TARGET RELATION OPERAND for a missing key. All numbers of such a
+ * key are 0, so the sign of the operand decides.
+ */
 static bool holds(const struct span *condition)
 {
-	uint64_t result = number_of(condition[3]);
+	uint64_t relation = number_of(condition[3]);
 	struct span operand = condition[4];
 
 	if (number_of(condition[2]) == KV_COMPARE_VALUE)
-		return false;
+		return false; /* a missing key has no value to compare */
 	if (field_is(operand, "0"))
-		return result == KV_COMPARE_EQUAL;
-	return result == KV_COMPARE_NOT_EQUAL ||
-	       result == (operand.data[0] == '-' ? KV_COMPARE_GREATER : KV_COMPARE_LESS);
+		return relation == KV_COMPARE_EQUAL;
+	return relation == KV_COMPARE_NOT_EQUAL ||
+	       relation == (operand.data[0] == '-' ? KV_COMPARE_GREATER : KV_COMPARE_LESS);
 }
 
-/* Run "if N ELSE CONDITIONS..." at an index of the program, and return the next index. */
+/*
+ * Run the instruction "if N ELSE CONDITIONS..." at index `at`, and append whether its N conditions
+ * hold to reply. Return the index that follows them, or else that of ELSE, which counts from 1.
+ */
 static size_t run_if(const struct span *program, size_t at, struct database_request *reply)
 {
 	size_t end = at + IF_FIELDS + CONDITION_FIELDS * number_of(program[at + 1]);

@@ -107,7 +107,7 @@ static enum store_result raise_revision(struct store *s, uint64_t revision, stru
 
 /* --- Leases. */
 
-/* Return an ID below INT64_MAX, which stands for all numbers that are too large to send. */
+/* Return an ID below INT64_MAX. A request uses INT64_MAX for any number that is too large. */
 static uint64_t random_lease_id(void)
 {
 	uint64_t bits;
@@ -176,6 +176,10 @@ static enum store_result renew_lease(struct store *s, uint64_t lease, uint64_t *
 	return finish_with_notice(c, result, err);
 }
 
+/*
+ * Implement store_lease_confirm. The reply has the TTL of the lease, or 0 if the lease is gone.
+ * "extend" is "confirm" followed by a renewal.
+ */
 static enum store_result confirm_lease(struct store *s, uint64_t lease, bool renews,
 				       bool *is_held_out, struct err *err)
 {
@@ -229,6 +233,7 @@ static enum store_result inspect(struct store *s, struct store_info *out, struct
 	return database_client_finish(c, result, err);
 }
 
+/* Implement store_set_failover_wait. The server refuses a wait that is below a lock's TTL. */
 static enum store_result set_failover_wait(struct store *s, uint64_t wait_s, struct err *err)
 {
 	struct database_client *c = begin(s, "set-wait", wait_s);

@@ -204,6 +204,7 @@ static int prepare(struct kube_api *api, struct err *err)
 	return r;
 }
 
+/* Send the HTTP request, and wait until on_done has set its result or wake_fd is readable. */
 static enum kube_result perform(struct exchange *exchange, const struct http_call *call,
 				int wake_fd)
 {

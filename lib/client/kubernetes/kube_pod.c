@@ -69,12 +69,13 @@ static int find_namespace(struct kube_url *url, struct arena *arena, struct err 
 	return r < 0 ? err_wrap(err, r, "cannot read the pod's namespace") : 0;
 }
 
+/* Set url->server from the variables that Kubernetes sets in every pod. */
 static int find_server(struct kube_url *url, struct arena *arena, struct err *err)
 {
 	const char *host = variable("KUBERNETES_SERVICE_HOST", ""), *authority;
 	struct url_host parsed;
 
-	if (strchr(host, ':') != NULL)
+	if (strchr(host, ':') != NULL) /* an IPv6 address */
 		host = arena_join(arena, "[", host, "]");
 	authority = arena_join(arena, host, ":", variable("KUBERNETES_SERVICE_PORT", "443"));
 	if (url_parse_host(span_str(authority), &parsed) != NULL)

@@ -123,7 +123,10 @@ void kube_state_restart(struct kube_state *s, uint64_t revision)
 {
 	while (s->lease_count > 0)
 		kube_state_revoke(s, &s->leases[0]);
-	/* A watch continues at the revision after the last that it has seen, and must fail. */
+	/*
+	 * An existing watch asks for the revision after the last one that it has seen. Compact up
+	 * to one revision beyond that, so that the watch fails instead of missing the restart.
+	 */
 	kube_state_raise(s, num_max(revision, kube_state_revision(s)) + 2);
 	compact(s, kube_state_revision(s), false);
 	s->mark_count = 0;
@@ -188,14 +191,15 @@ static bool cut_number(struct span *rest, uint64_t max, uint64_t *out)
  */
 static bool decode_leases(struct kube_state *s, const struct kube_object *object)
 {
-	for (const struct kv_lease *l = kv_lease_first(s->kv); l != NULL; l = kv_lease_next(l)) {
-		struct span text = value_of(object, lease_name(s, l->id));
-		struct kube_lease lease = { .id = l->id, .term.ttl_s = l->ttl_s };
+	for (const struct kv_lease *stored = kv_lease_first(s->kv); stored != NULL;
+	     stored = kv_lease_next(stored)) {
+		struct span text = value_of(object, lease_name(s, stored->id));
+		struct kube_lease lease = { .id = stored->id, .term.ttl_s = stored->ttl_s };
 		uint64_t has_process;
 
 		if (s->lease_count == KUBE_LEASES_MAX)
 			return false;
-		if (l->ttl_s == 0 || l->ttl_s > KUBE_TTL_MAX_S)
+		if (stored->ttl_s == 0 || stored->ttl_s > KUBE_TTL_MAX_S)
 			return false;
 		if (!cut_number(&text, KUBE_TIME_MAX_S, &lease.term.deadline_s) ||
 		    !cut_number(&text, UINT64_MAX, &lease.beat) ||
@@ -218,6 +222,7 @@ static bool decode_marks(struct kube_state *s, const struct kube_object *object)
 	return s->mark_count > 0 && wire_done(&w) == 0;
 }
 
+/* Load the keys and leases into s->kv. Return false if the snapshot is invalid. */
 static bool decode_snapshot(struct kube_state *s, struct span bytes)
 {
 	struct kv_restore *restore = kv_restore_open(&(struct kv_restore_config){ 0 });
@@ -225,7 +230,7 @@ static bool decode_snapshot(struct kube_state *s, struct span bytes)
 			kv_restore_end(restore, &s->kv, NULL) == 0;
 
 	kv_restore_free(restore);
-	/* No client writes any of these, and each could make a later entry fail. */
+	/* No client produces such settings or numbers, which could make a later entry fail. */
 	return is_valid && !kv_auth(s->kv)->is_enabled && status_of(s).work_max == 0 &&
 	       status_of(s).revision < KV_RAISE_MAX && status_of(s).applied_index < KV_RAISE_MAX;
 }
@@ -239,7 +244,7 @@ static int report_corruption(struct err *err)
 int kube_state_decode(struct kube_state *s, const struct kube_object *object, struct err *err)
 {
 	struct span text = value_of(object, STATE_FIELD), snapshot;
-	struct wire w;
+	struct wire reader;
 	unsigned format;
 
 	kube_state_release(s);
@@ -253,8 +258,8 @@ int kube_state_decode(struct kube_state *s, const struct kube_object *object, st
 		s->kv = kv_new();
 		return 0;
 	}
-	w = wire_reader(from_base64(s, text));
-	format = wire_u8(&w);
+	reader = wire_reader(from_base64(s, text));
+	format = wire_u8(&reader);
 	if (format > FORMAT) {
 		return err_set_hinted(
 			err, -EPROTONOSUPPORT,
@@ -263,11 +268,11 @@ int kube_state_decode(struct kube_state *s, const struct kube_object *object, st
 			"upgrade holdfast");
 	}
 	/* The state records the uid of its object. Another uid means that it was copied. */
-	s->is_original = span_equal(wire_bytes(&w, KUBE_OBJECT_BYTES), object->uid);
-	s->load.bytes = wire_u32(&w);
-	s->load.date_s = wire_u64(&w);
-	snapshot = wire_bytes(&w, KUBE_OBJECT_BYTES);
-	if (format != FORMAT || wire_done(&w) < 0 || !decode_snapshot(s, snapshot) ||
+	s->is_original = span_equal(wire_bytes(&reader, KUBE_OBJECT_BYTES), object->uid);
+	s->load.bytes = wire_u32(&reader);
+	s->load.date_s = wire_u64(&reader);
+	snapshot = wire_bytes(&reader, KUBE_OBJECT_BYTES);
+	if (format != FORMAT || wire_done(&reader) < 0 || !decode_snapshot(s, snapshot) ||
 	    !decode_marks(s, object) || !decode_leases(s, object))
 		return report_corruption(err);
 	return 0;
@@ -351,8 +356,9 @@ static struct span encode_lease(struct kube_state *s, const struct kube_lease *l
 }
 
 /*
- * Return whether a field is to be removed. An unknown field may be from a later version, and is
- * kept. In an emptied object, however, its removal may be the only condition of the write.
+ * Return whether the write should remove a field. A lease's field is removed once that lease has
+ * ended. Other fields are kept, because they may be from a later version, unless the object has
+ * lost its state: their removal may then be the only condition of the write.
  */
 static bool is_obsolete(const struct kube_state *s, struct span name)
 {

@@ -19,6 +19,7 @@ enum {
 	WATCHED_MS_PER_S = 1001 /* NTP slews each of two clocks by up to 500 ppm */
 };
 
+/* Return a - b, or 0 if that would be negative. */
 static uint64_t excess(uint64_t a, uint64_t b)
 {
 	return a > b ? a - b : 0;

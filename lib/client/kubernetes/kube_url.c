@@ -29,8 +29,9 @@ bool kube_url_is_label(struct span text)
 	for (size_t i = 0; i < text.len; i++) {
 		char c = text.data[i];
 		bool is_inner = i > 0 && i + 1 < text.len;
+		bool is_alphanumeric = (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');
 
-		if (!(c >= 'a' && c <= 'z') && !(c >= '0' && c <= '9') && !(c == '-' && is_inner))
+		if (!is_alphanumeric && !(c == '-' && is_inner))
 			return false;
 	}
 	return text.len > 0 && text.len <= LABEL_BYTES;

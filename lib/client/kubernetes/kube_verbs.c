@@ -158,7 +158,10 @@ static struct kube_lease *named_lease(const struct kube_execution *exec)
 	return kube_state_lease(exec->state, kube_verbs_number(exec->call, LEASE_ID));
 }
 
-/* renew ID, confirm ID and extend ID */
+/*
+ * Execute "confirm ID", "renew ID" or "extend ID". Each replies with the TTL of the lease, or 0 if
+ * it does not exist. The last two also renew the lease.
+ */
 static enum kube_verdict confirm(const struct kube_execution *exec)
 {
 	struct kube_lease *lease = named_lease(exec);
@@ -174,7 +177,7 @@ static enum kube_verdict confirm(const struct kube_execution *exec)
 	return KUBE_VERDICT_WRITE;
 }
 
-/* revoke ID */
+/* Execute "revoke ID". A pending grant is not in the store yet, so it needs no write. */
 static enum kube_verdict revoke_lease(const struct kube_execution *exec)
 {
 	struct kube_lease *lease = named_lease(exec);
@@ -236,6 +239,7 @@ static enum kube_verdict run(const struct kube_execution *exec)
 	return has_written ? KUBE_VERDICT_WRITE : KUBE_VERDICT_READ;
 }
 
+/* Return how many keys of the queue were created before `revision`; 0 means no queue. */
 static uint64_t queue_position(struct kube_state *s, struct kv_keys queue, uint64_t revision)
 {
 	struct kv_range range = { .keys = queue, .is_keys_only = true };
