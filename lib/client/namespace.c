@@ -19,7 +19,7 @@
 
 /* --- URLs. */
 
-/* Return the value of the first parameter in text, which starts at a separator. */
+/* Return the value of the first "?namespace=" or "&namespace=" in text; data is NULL if none. */
 static struct span find_value(struct span text)
 {
 	for (size_t i = 0; i < text.len; i++) {

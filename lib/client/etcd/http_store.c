@@ -122,7 +122,7 @@ static enum store_result lease_remaining(struct store *s, uint64_t lease, uint64
 	if (result != STORE_DONE)
 		return result;
 	response = (const Api__LeaseTimeToLiveResponse *)answer;
-	if (response->ttl < 0) {
+	if (response->ttl < 0) { /* this is how the API reports a missing lease */
 		err_set(err, 0, "requested lease not found");
 		return STORE_REFUSED;
 	}

@@ -39,31 +39,32 @@ static void on_done(void *arg, const struct http_answer *answer)
 	struct arena arena = ARENA_INIT;
 	const ProtobufCMessage *message = NULL;
 	const Api__ResponseHeader *header;
-	struct server_probe *s = arg;
+	struct server_probe *server = arg;
 
-	s->exchange = NULL;
-	s->is_connected = answer->outcome != HTTP_NOT_SENT;
-	s->is_denied = answer->is_denied;
-	s->is_untrusted = answer->is_untrusted;
-	s->has_answered = answer->outcome == HTTP_ANSWERED;
-	if (!s->has_answered)
-		http_answer_explain(answer, &s->reason);
+	server->exchange = NULL;
+	server->is_connected = answer->outcome != HTTP_NOT_SENT;
+	server->is_denied = answer->is_denied;
+	server->is_untrusted = answer->is_untrusted;
+	server->has_answered = answer->outcome == HTTP_ANSWERED;
+	if (!server->has_answered)
+		http_answer_explain(answer, &server->reason);
 	else if (answer->status == 200)
 		message = message_read_answer(&api__status_response__descriptor, answer->body,
 					      &arena, NULL);
 	header = message == NULL ? NULL : etcd_header(message);
 	if (header != NULL) {
-		s->cluster = header->cluster_id;
-		s->is_leader = s->cluster != 0 &&
-			       header->member_id == ((const Api__StatusResponse *)message)->leader;
+		server->cluster = header->cluster_id;
+		server->is_leader =
+			server->cluster != 0 &&
+			header->member_id == ((const Api__StatusResponse *)message)->leader;
 	}
-	if (s->has_answered && s->cluster == 0 && s->must_report_cluster) {
+	if (server->has_answered && server->cluster == 0 && server->must_report_cluster) {
 		/* For example, a proxy has sent its error page. That is not another cluster. */
-		s->has_answered = false;
+		server->has_answered = false;
 		if (answer->status == 200)
-			err_set(&s->reason, 0, "the response has no cluster ID");
+			err_set(&server->reason, 0, "the response has no cluster ID");
 		else
-			err_set(&s->reason, 0, "HTTP status %d", (int)answer->status);
+			err_set(&server->reason, 0, "HTTP status %d", (int)answer->status);
 	}
 	arena_release(&arena);
 }
