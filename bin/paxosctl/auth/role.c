@@ -139,7 +139,7 @@ static enum exit_code get(struct account *a)
  * that start with KEY. The two buffers provide the storage. After an error, print it and return
  * false.
  */
-static bool read_keys(const struct account *a, size_t at, struct buf b[static 2],
+static bool read_keys(const struct account *a, size_t at, struct buf buffers[static 2],
 		      struct kv_keys *out)
 {
 	const struct role_config *c = a->config;
@@ -150,20 +150,20 @@ static bool read_keys(const struct account *a, size_t at, struct buf b[static 2]
 		log_error("role: --prefix cannot be combined with END");
 		return false;
 	}
-	if (!common_read_key(a->common, a->words[at], c->has_prefix != 0, &b[0], &out->key))
+	if (!common_read_key(a->common, a->words[at], c->has_prefix != 0, &buffers[0], &out->key))
 		return false;
 	if (c->has_prefix)
-		*out = store_prefix(out->key, &b[1]);
+		*out = store_prefix(out->key, &buffers[1]);
 	if (!has_end)
 		return true;
-	return common_read_key(a->common, a->words[at + 1], /* is_prefix */ false, &b[1],
+	return common_read_key(a->common, a->words[at + 1], /* is_prefix */ false, &buffers[1],
 			       &out->end);
 }
 
 /* Run `role grant-permission`, whose operands are ROLE read|write|readwrite KEY [END]. */
 static enum exit_code grant_permission(struct account *a)
 {
-	struct buf b[2] = { BUF_INIT(LIMIT_RECORD_BYTES), BUF_INIT(LIMIT_RECORD_BYTES) };
+	struct buf buffers[2] = { BUF_INIT(LIMIT_RECORD_BYTES), BUF_INIT(LIMIT_RECORD_BYTES) };
 	enum exit_code code = EXIT_USAGE;
 	struct kv_keys keys;
 	int type = 0;
@@ -175,10 +175,10 @@ static enum exit_code grant_permission(struct account *a)
 			  a->words[1]);
 		return EXIT_USAGE;
 	}
-	if (read_keys(a, /* at */ 2, b, &keys))
+	if (read_keys(a, /* at */ 2, buffers, &keys))
 		code = permit(a, a->words[0], (Api__Permission__Type)type, keys);
-	buf_release(&b[0]);
-	buf_release(&b[1]);
+	buf_release(&buffers[0]);
+	buf_release(&buffers[1]);
 	return code;
 }
 
@@ -187,11 +187,11 @@ static enum exit_code revoke_permission(struct account *a)
 {
 	Api__AuthRoleRevokePermissionRequest request =
 		API__AUTH_ROLE_REVOKE_PERMISSION_REQUEST__INIT;
-	struct buf b[2] = { BUF_INIT(LIMIT_RECORD_BYTES), BUF_INIT(LIMIT_RECORD_BYTES) };
+	struct buf buffers[2] = { BUF_INIT(LIMIT_RECORD_BYTES), BUF_INIT(LIMIT_RECORD_BYTES) };
 	enum exit_code code = EXIT_USAGE;
 	struct kv_keys keys;
 
-	if (read_keys(a, /* at */ 1, b, &keys)) {
+	if (read_keys(a, /* at */ 1, buffers, &keys)) {
 		request.role = a->words[0];
 		request.key = message_bytes(keys.key);
 		request.range_end = message_bytes(keys.end);
@@ -199,8 +199,8 @@ static enum exit_code revoke_permission(struct account *a)
 								     auth_role_revoke_permission,
 								     request));
 	}
-	buf_release(&b[0]);
-	buf_release(&b[1]);
+	buf_release(&buffers[0]);
+	buf_release(&buffers[1]);
 	return code;
 }
 

@@ -88,6 +88,7 @@ static enum exit_code grant(struct account *a, const char *role)
 							     auth_user_grant_role, request));
 }
 
+/* Create the user that the first operand names, with a password unless --no-password is given. */
 static enum exit_code create(struct account *a)
 {
 	const struct user_config *c = a->config;

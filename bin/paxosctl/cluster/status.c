@@ -58,6 +58,7 @@ static const char *role_of(const Api__StatusResponse *status)
 	return status->leader == status->header->member_id ? "leader" : "follower";
 }
 
+/* Print the row for one server's status response, or log why there is none. */
 static void print_status(void *arg, const struct server_response *response)
 {
 	struct status_output *output = arg;
@@ -97,15 +98,17 @@ static enum exit_code exit_of(const struct status_output *output, size_t answere
 
 static enum exit_code run_status(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct status_output t = { .common = given, .out = out };
+	struct status_output output = { .common = given, .out = out };
 	struct endpoints *cluster;
-	enum exit_code code = common_open_servers(t.common, &cluster);
+	enum exit_code code = common_open_servers(output.common, &cluster);
 
 	(void)operands;
 	if (code != EXIT_YES)
 		return code;
-	code = exit_of(&t, request_each(&t.common->store, cluster, ask_status, print_status, &t),
-		       endpoints_count(cluster));
+	code = exit_of(
+		&output,
+		request_each(&output.common->store, cluster, ask_status, print_status, &output),
+		endpoints_count(cluster));
 	endpoints_free(cluster);
 	return code;
 }

@@ -59,7 +59,7 @@ static enum exit_code keep_alive(struct store *s, uint64_t id, struct err *err)
 {
 	struct lease lease;
 	enum store_result result = lease_adopt(&lease, s, id, err);
-	int fd;
+	int timer_fd;
 
 	if (result != STORE_DONE)
 		return store_report_answer(result, err);
@@ -67,23 +67,23 @@ static enum exit_code keep_alive(struct store *s, uint64_t id, struct err *err)
 	 * The timer interrupts a request to an unresponsive server, so the loss is reported in
 	 * time.
 	 */
-	fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
-	if (fd < 0) {
+	timer_fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
+	if (timer_fd < 0) {
 		err_set_errno(err, -errno);
 		log_error_cause(err, "lease keep: cannot create a timer");
 		return EXIT_IO;
 	}
-	store_wake_on(s, fd);
+	store_wake_on(s, timer_fd);
 	/* A refusal or denial is final. Retry other failures while the lease lasts. */
 	while (result != STORE_REFUSED && result != STORE_DENIED && lease_left_ms(&lease) > 0) {
-		int r = clock_set_alarm(fd, lease.deadline_ms);
+		int r = clock_set_alarm(timer_fd, lease.deadline_ms);
 
 		assert(r == 0);
 		clock_pause(lease_due_ms(&lease));
 		result = lease_renew_if_due(&lease, err);
 	}
 	store_wake_on(s, -1); /* stop watching the timer */
-	fd_release(fd);
+	fd_release(timer_fd);
 	log_error_cause(err, "lease %llu is lost", (unsigned long long)id);
 	return EXIT_LOST;
 }
@@ -102,6 +102,7 @@ static enum exit_code renew(const struct paxosctl_options *o, struct store *s, u
 	return code;
 }
 
+/* Run `lease grant TIME`, or the action renew, keep or revoke on the lease with the given ID. */
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	struct span verb = span_str(operands.items[0]);

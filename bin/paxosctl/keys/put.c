@@ -49,7 +49,7 @@ static enum exit_code read_value(const struct put_config *c, struct opt_operands
 									      : EXIT_USAGE;
 	code = common_read_input(&c->common, bytes, out);
 	if (code == EXIT_YES && c->is_raw)
-		*out = buf_span(bytes);
+		*out = buf_span(bytes); /* with the trailing newline */
 	return code;
 }
 

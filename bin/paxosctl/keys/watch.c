@@ -113,18 +113,20 @@ static enum exit_code on_change(void *arg, const struct kv_event *event, unsigne
 	return EXIT_YES;
 }
 
+/* Open the store, and pass each change to the key or prefix to on_change until the watch ends. */
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct watch_config *c = given;
-	struct buf bytes = BUF_INIT(LIMIT_RECORD_BYTES), end = BUF_INIT(LIMIT_RECORD_BYTES);
-	struct watch_context w = { .config = c, .out = out };
+	struct buf key_bytes = BUF_INIT(LIMIT_RECORD_BYTES),
+		   range_end = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct watch_context context = { .config = c, .out = out };
 	struct key_watch watch = { .wanted = { .from_revision = c->revision,
 					       .wants_prev = c->wants_prev != 0 },
 				   .starts_now = c->starts_now,
 				   .count = c->count,
 				   .idle_ms = c->idle_ms,
 				   .on_change = on_change,
-				   .arg = &w,
+				   .arg = &context,
 				   .out = out,
 				   .needs_reader = c->command == NULL };
 	struct store *s = NULL;
@@ -135,7 +137,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		log_error_cause(&err, "--exec");
 		return EXIT_USAGE;
 	}
-	if (common_read_key(&c->common, operands.items[0], c->has_prefix != 0, &bytes,
+	if (common_read_key(&c->common, operands.items[0], c->has_prefix != 0, &key_bytes,
 			    &watch.wanted.keys.key))
 		code = common_open(&c->common, &s);
 	if (code == EXIT_YES) {
@@ -146,12 +148,12 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		store_options_export(&c->common.store);
 		store_options_hide_credentials(&c->common.store);
 		if (c->has_prefix)
-			watch.wanted.keys = store_prefix(watch.wanted.keys.key, &end);
+			watch.wanted.keys = store_prefix(watch.wanted.keys.key, &range_end);
 		code = key_watch_run(&watch, s);
 	}
 	store_free(s);
-	buf_release(&bytes);
-	buf_release(&end);
+	buf_release(&key_bytes);
+	buf_release(&range_end);
 	return code;
 }
 

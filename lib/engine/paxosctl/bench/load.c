@@ -50,18 +50,19 @@ static bool is_over(const struct bench_load *l, uint64_t now_us)
  */
 static void on_done(void *arg, const struct http_answer *answer)
 {
-	struct load_client *c = arg;
-	struct bench_load *l = c->load;
-	bool has_succeeded = load_client_count(c, answer);
+	struct load_client *client = arg;
+	struct bench_load *load = client->load;
+	bool has_succeeded = load_client_count(client, answer);
 	uint64_t now_us = clock_now_us();
 
-	l->running--;
+	load->running--;
 	if (!has_succeeded)
-		c->due_us = now_us + 1000 * endpoints_pause_ms(l->cluster, c->failures);
-	if (has_succeeded && l->config->rate == 0 && !is_over(l, now_us))
-		start_request(c, now_us);
+		client->due_us =
+			now_us + 1000 * endpoints_pause_ms(load->cluster, client->failures);
+	if (has_succeeded && load->config->rate == 0 && !is_over(load, now_us))
+		start_request(client, now_us);
 	else
-		add_to_waiting(c);
+		add_to_waiting(client);
 }
 
 static void start_request(struct load_client *c, uint64_t due_us)
@@ -107,18 +108,18 @@ static struct load_client *remove_waiting(struct bench_load *l, uint64_t now_us)
 /*
  * Start the requests that are due, as far as clients are idle. Without a rate (0), all are due now.
  */
-static void start_due(struct bench_load *l, uint64_t now_us)
+static void start_due(struct bench_load *load, uint64_t now_us)
 {
-	uint64_t rate = l->config->rate;
-	struct load_client *c;
+	uint64_t rate = load->config->rate;
+	struct load_client *client;
 
-	while (!is_over(l, now_us) && (rate == 0 || l->next_us <= now_us)) {
-		c = remove_waiting(l, now_us);
-		if (c == NULL)
+	while (!is_over(load, now_us) && (rate == 0 || load->next_us <= now_us)) {
+		client = remove_waiting(load, now_us);
+		if (client == NULL)
 			return;
-		start_request(c, rate == 0 ? now_us : l->next_us);
+		start_request(client, rate == 0 ? now_us : load->next_us);
 		if (rate != 0)
-			l->next_us = l->start_us + l->started * 1000000 / rate;
+			load->next_us = load->start_us + load->started * 1000000 / rate;
 	}
 }
 
@@ -149,29 +150,29 @@ static void show(const struct bench_load *l, uint64_t now_us)
 }
 
 /* Run until a limit is reached and every request has completed, so the history is complete. */
-static int run(struct bench_load *l, struct err *err)
+static int run(struct bench_load *load, struct err *err)
 {
-	uint64_t now_us = l->start_us, shown_us = l->start_us;
+	uint64_t now_us = load->start_us, shown_us = load->start_us;
 
-	while (!is_over(l, now_us) || l->running > 0) {
+	while (!is_over(load, now_us) || load->running > 0) {
 		int r;
 
-		start_due(l, now_us);
-		r = http_client_run(endpoints_http(l->cluster),
-				    is_over(l, now_us) ? UINT64_MAX : wait_ms(l, now_us));
+		start_due(load, now_us);
+		r = http_client_run(endpoints_http(load->cluster),
+				    is_over(load, now_us) ? UINT64_MAX : wait_ms(load, now_us));
 		if (r < 0)
 			return err_set_errno(err, r);
 		now_us = clock_now_us();
 		if (now_us - shown_us < PROGRESS_US)
 			continue; /* the progress and the history are updated only periodically */
 		shown_us = now_us;
-		if (l->config->shows_progress)
-			show(l, now_us);
-		if (l->config->history != NULL)
-			(void)out_flush(l->config->history); /* errors are reported at exit */
+		if (load->config->shows_progress)
+			show(load, now_us);
+		if (load->config->history != NULL)
+			(void)out_flush(load->config->history); /* errors are reported at exit */
 	}
-	l->result->took_us = now_us - l->start_us;
-	if (l->config->shows_progress)
+	load->result->took_us = now_us - load->start_us;
+	if (load->config->shows_progress)
 		log_progress_end();
 	return 0;
 }

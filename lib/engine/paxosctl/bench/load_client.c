@@ -93,6 +93,7 @@ static enum load_op mix_op(uint64_t draw)
 	return draw < 17 ? LOAD_SET : LOAD_SWAP;
 }
 
+/* Choose an operation of the mix workload, and the new and expected values for a write. */
 static void choose_mix(struct load_client *c)
 {
 	uint64_t draw = splitmix_below(&c->load->draws, 20);
@@ -311,7 +312,7 @@ static void count_failure(struct load_client *c, const struct http_answer *answe
 		c->process += c->load->config->clients;
 	c->server = (c->server + 1) % endpoints_count(c->load->cluster);
 	c->lease = 0; /* the lease workload starts over with a new lease */
-	result->failed_twice += c->failures > 0;
+	result->failed_twice += c->failures > 0; /* its previous request has failed too */
 	c->failures++;
 }
 

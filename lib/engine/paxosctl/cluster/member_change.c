@@ -244,6 +244,7 @@ enum exit_code member_add(struct endpoints *cluster, const char *name, const cha
 
 /* --- Removing */
 
+/* Remove a member. A refusal counts as success if the member is no longer in the list. */
 static enum exit_code remove_id(struct endpoints *cluster, uint64_t id)
 {
 	Api__MemberRemoveRequest request = API__MEMBER_REMOVE_REQUEST__INIT;
@@ -360,11 +361,12 @@ static enum exit_code await_voter(const struct store_options *o, struct endpoint
 		enum exit_code code =
 			store_report_answer(member_list_read(&list, cluster, &err), &err);
 		/* Look the member up by its ID once that is known, and until then by who. */
-		const Api__Member *m = member_of_id(&list, id != 0 ? id : member_find(&list, who));
-		bool is_voter = m != NULL && !m->islearner;
-		bool is_removed = m == NULL && id != 0;
+		const Api__Member *member =
+			member_of_id(&list, id != 0 ? id : member_find(&list, who));
+		bool is_voter = member != NULL && !member->islearner;
+		bool is_removed = member == NULL && id != 0;
 
-		id = m == NULL ? 0 : m->id; /* 0: no member matches yet */
+		id = member == NULL ? 0 : member->id; /* 0: no member matches yet */
 		member_list_release(&list);
 		if (code != EXIT_YES || is_voter)
 			return code;
@@ -407,7 +409,10 @@ static enum exit_code check_stopped(const struct store_options *o, struct endpoi
 	return EXIT_NO;
 }
 
-/* Check that old may be removed, and that the cluster will then have room for a learner. */
+/*
+ * Check that the member `old` may be replaced. No other member may be a learner, because the
+ * cluster needs room for the new one, and a voter must not be running. Print any error.
+ */
 static enum exit_code check_replaceable(const struct store_options *o, struct endpoints *cluster,
 					const struct member_list *list, const Api__Member *old)
 {

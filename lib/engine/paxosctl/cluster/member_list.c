@@ -26,6 +26,7 @@ static bool confirm_quorum(struct endpoints *e, struct arena *arena, struct err 
 	return endpoints_request(e, &call, &answer, err) != STORE_UNAVAILABLE;
 }
 
+/* Read the members into list. With is_linearizable, fail unless the server has a quorum. */
 static enum store_result request_members(struct member_list *list, struct endpoints *e,
 					 bool is_linearizable, struct err *err)
 {

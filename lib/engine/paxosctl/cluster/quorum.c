@@ -51,7 +51,10 @@ static void read_list(void *arg, const struct server_response *response)
 	h->needs_read = h->has_quorum && (list == NULL || list->protocol[0] == '\0');
 }
 
-/* paxosd states its problem. etcd only lists errors, such as alarms, which count with a quorum. */
+/*
+ * Return the problem that a server reports, or "". paxosd has a field for it. etcd only lists
+ * errors, such as alarms; the first of those is used if the server has a quorum.
+ */
 static const char *problem_of(const Api__StatusResponse *status, const struct server_health *h)
 {
 	if (status->problem[0] == '\0' && h->has_quorum && status->n_errors > 0)
@@ -135,7 +138,10 @@ static bool remains(const struct stop_plan *plan, uint64_t id)
 	return false;
 }
 
-/* Record a remaining voter that the server cannot reach. etcd does not report its links. */
+/*
+ * Set plan->missing_link if a server has failed to answer, or reports that it has no link to one of
+ * the voters that would remain. A denial is no failure, and etcd does not report its links.
+ */
 static void read_links(void *arg, const struct server_response *response)
 {
 	const Api__StatusResponse *status = (const Api__StatusResponse *)response->answer;

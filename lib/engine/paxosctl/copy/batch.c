@@ -67,6 +67,7 @@ static void build(const struct copy_batch *b, struct kv_program *p)
 		p, (struct kv_op){ .type = KV_OP_RANGE, .range.keys.key = b->changes[0].put.key });
 }
 
+/* Return whether `found`, the result of reading the change's key, shows that change. */
 static bool is_applied(const struct batch_change *change, const struct kv_reply *found)
 {
 	if (found->item_count == 0)

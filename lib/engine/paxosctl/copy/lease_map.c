@@ -49,6 +49,7 @@ static struct lease_pair *pair_of(struct lease_map *m, uint64_t from)
 	return &m->pairs[place];
 }
 
+/* Read the time left in the source's lease, and note until when it is certain to exist. */
 static enum exit_code read_source(struct lease_map *m, struct lease_pair *pair, uint64_t *left_s)
 {
 	uint64_t now_ms = clock_now_ms();
@@ -68,7 +69,7 @@ enum exit_code lease_map_translate(struct lease_map *m, uint64_t from, uint64_t 
 	if (pair->to == 0)
 		code = read_source(m, pair, &left_s);
 	/* With this owner, a local store writes the leases in batches. */
-	if (left_s > 0)
+	if (left_s > 0) /* the pair has no lease yet, and the source's lease still exists */
 		code = side_report(m->to, store_lease_grant(m->to->store, STORE_KEYS, &left_s,
 							    &pair->to, &m->to->err));
 	*out = pair->to;

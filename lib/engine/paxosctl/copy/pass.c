@@ -132,9 +132,9 @@ static uint64_t expiry_of(const struct request_record *r)
  */
 static bool is_result_ahead(const struct request_record *from, const struct request_record *to)
 {
-	if (from->is_expired)
+	if (from->is_expired) /* any record is ahead of an expired one */
 		return to->state != REQUEST_NONE;
-	if (from->state != REQUEST_DONE)
+	if (from->state != REQUEST_DONE) /* the source has no result */
 		return to->state == REQUEST_DONE || to->state == REQUEST_RUNNING;
 	if (to->state != REQUEST_DONE)
 		return false;
@@ -148,18 +148,19 @@ static bool is_result_ahead(const struct request_record *from, const struct requ
  * Read the record of the request to which key belongs. A store that was opened without a namespace
  * enters the key's namespace for this read.
  */
-static enum exit_code read_record(struct copy_side *side, struct span key, struct request_record *r)
+static enum exit_code read_record(struct copy_side *side, struct span key,
+				  struct request_record *record)
 {
-	bool is_whole = store_key_prefix(side->store).len == 0;
+	bool has_no_namespace = store_key_prefix(side->store).len == 0;
 	enum store_result result;
 
-	if (is_whole)
+	if (has_no_namespace)
 		store_set_key_prefix(side->store, namespace_prefix_of_key(key));
-	result = request_record_read(r, /* wants_output */ false);
-	if (is_whole)
+	result = request_record_read(record, /* wants_output */ false);
+	if (has_no_namespace)
 		store_set_key_prefix(side->store, span_str(""));
 	if (result != STORE_DONE)
-		side->err = r->why;
+		side->err = record->why;
 	return side_report(side, result);
 }
 
@@ -171,7 +172,7 @@ static enum exit_code read_record(struct copy_side *side, struct span key, struc
  */
 static enum exit_code judge_result(struct pass_context *c, struct span key, bool *is_ahead)
 {
-	struct buf text = BUF_INIT(LIMIT_KV_KEY_BYTES);
+	struct buf name_string = BUF_INIT(LIMIT_KV_KEY_BYTES);
 	struct request_record from, to;
 	struct span name = { 0 };
 	const char *kind = layout_request_of(key, &name);
@@ -182,9 +183,9 @@ static enum exit_code judge_result(struct pass_context *c, struct span key, bool
 		return EXIT_YES; /* not the key of a request */
 	if (c->to.store == NULL)
 		return EXIT_YES; /* the destination of a dry run does not exist yet */
-	buf_add(&text, name);
-	request_record_init(&from, c->from.store, kind, text.data);
-	request_record_init(&to, c->to.store, kind, text.data);
+	buf_add(&name_string, name);
+	request_record_init(&from, c->from.store, kind, name_string.data);
+	request_record_init(&to, c->to.store, kind, name_string.data);
 	code = read_record(&c->to, key, &to);
 	if (code == EXIT_YES && to.state != REQUEST_NONE)
 		code = read_record(&c->from, key, &from);
@@ -200,7 +201,7 @@ static enum exit_code judge_result(struct pass_context *c, struct span key, bool
 		*is_ahead = *is_ahead || to.attempt > from.attempt;
 	request_record_release(&from);
 	request_record_release(&to);
-	buf_release(&text);
+	buf_release(&name_string);
 	return code;
 }
 

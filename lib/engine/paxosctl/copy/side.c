@@ -82,7 +82,8 @@ enum exit_code side_lease_left(struct copy_side *side, uint64_t lease, uint64_t 
 
 	*left_s_out = 0;
 	if (result == STORE_DONE)
-		*left_s_out = left_s < ttl_s ? left_s + 1 : ttl_s;
+		*left_s_out = left_s < ttl_s ? left_s + 1 : ttl_s; /* round up, within the TTL */
+	/* A refusal means that the lease does not exist. */
 	return result == STORE_REFUSED ? EXIT_YES : side_report(side, result);
 }
 

@@ -143,29 +143,31 @@ static enum exit_code report_changed(void)
 }
 
 /* Run a pass, and fail if it has found keys that are in use, were modified meanwhile, or differ. */
-static enum exit_code run_pass(struct pass_context *c, enum pass_kind kind, struct pass_counts *out)
+static enum exit_code run_pass(struct pass_context *c, enum pass_kind kind,
+			       struct pass_counts *counts)
 {
-	enum exit_code code = pass_run(c, kind, out);
+	enum exit_code code = pass_run(c, kind, counts);
 
 	if (code != EXIT_YES)
 		return code;
-	if (out->active > 0) {
+	if (counts->active > 0) { /* locks, elections or unfinished transactions */
 		log_error_hint("cannot copy: the source is in use",
 			       "stop its clients, wait for their locks to end, and finish its "
 			       "transactions with 'tpc-coord recover'");
 		return EXIT_RETRY;
 	}
-	if (out->modified > 0)
+	if (counts->modified > 0)
 		return report_changed();
-	if (out->conflicts > 0 && kind != PASS_CHECK) {
+	/* The check pass has found no conflicts if a later pass runs, so these are new. */
+	if (counts->conflicts > 0 && kind != PASS_CHECK) {
 		log_error_hint("cannot complete the copy: the stores differ after it",
 			       "stop the clients of both, and repeat the copy");
 		return EXIT_RETRY;
 	}
-	if (out->conflicts > 0) {
+	if (counts->conflicts > 0) {
 		log_error_hint(LOG_TEXT("cannot copy: %" PRIu64 " %s in the destination",
-					out->conflicts,
-					out->conflicts == 1 ? "key differs" : "keys differ"),
+					counts->conflicts,
+					counts->conflicts == 1 ? "key differs" : "keys differ"),
 			       "delete each from one of the stores, or pass --overwrite, which can "
 			       "lower counters");
 		return EXIT_NO;

@@ -32,6 +32,7 @@ static size_t size_of(const struct kv_event *event)
 	       event->item.value.len + event->prev.value.len;
 }
 
+/* Store a copy of the event in the tree's node for its key, with a new retry schedule. */
 static void add_copy(struct key_retries *r, struct tree_node *node, const struct kv_event *event)
 {
 	struct retry *retry = mem_zalloc(1, sizeof(*retry));

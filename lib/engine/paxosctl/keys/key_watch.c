@@ -51,7 +51,7 @@ static enum exit_code deliver(struct watch_context *w, const struct kv_event *ev
 		return code;
 	}
 	delay_ms = key_retries_add(&w->retries, event, command_status, clock_now_ms());
-	if (delay_ms == 0) {
+	if (delay_ms == 0) { /* there is no room for the event */
 		log_error("--exec: cannot retry the command: the failed changes exceed %d MiB",
 			  KEY_RETRIES_BYTES_MAX >> 20);
 		return EXIT_RETRY;
@@ -229,7 +229,7 @@ static enum exit_code watch(struct watch_context *w)
 		 */
 		store_wake_on(w->store, -1);
 		result = starts_now ? resynchronize(w, &code, &err) : STORE_DONE;
-		/* Slow commands can outlast the revision at which the keys are being read. */
+		/* A partial read counts, because slow commands can outlast its revision. */
 		has_read_keys = has_read_keys || result == STORE_DONE || w->reported.count > 0;
 		if (w->config->needs_reader)
 			store_wake_on(w->store, out_pipe(w->config->out));

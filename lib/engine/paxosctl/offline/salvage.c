@@ -88,7 +88,11 @@ static bool apply_log(struct wal *wal, uint64_t last, bool stops_at_lower_epoch,
 	return is_truncated || state->applied >= last;
 }
 
-/* Warn if only the end of the log is lost. Fail if a snapshot's contents, or all data, are lost. */
+/*
+ * Judge the recovered state, which has the log entries up to `applied`. Fail if it is older than
+ * the newest snapshot, which must then be damaged, or if it is empty. Only warn if the end of the
+ * log is lost.
+ */
 static int check_recovered(const char *dir, uint64_t applied, bool is_log_whole, struct err *err)
 {
 	static const char hint[] = "restore another member's directory, or a backup";
