@@ -135,18 +135,18 @@ static bool queue_batch(struct pq_pipeline *p)
 	const struct sql_call *call = &p->session->call;
 
 	for (size_t n = 0; n < BATCH_COMMANDS && p->sent < call->command_count; n++) {
-		const struct sql_command *c = &call->commands[p->sent];
+		const struct sql_command *command = &call->commands[p->sent];
 
 		/* The types are known, but some may be domains, so ask for their base types. */
 		if (p->type_state == PQ_TYPES_DECLARED)
-			return describe_domains(p, c);
-		if (p->type_state == PQ_TYPES_UNKNOWN && needs_types(c))
-			return describe(p, c->text, c->value_count, NULL);
+			return describe_domains(p, command);
+		if (p->type_state == PQ_TYPES_UNKNOWN && needs_types(command))
+			return describe(p, command->text, command->value_count, /* types */ NULL);
 		if (p->type_state == PQ_TYPES_RESOLVED)
-			check_values(p, c);
+			check_values(p, command); /* it fails the call if a text value has a NUL */
 		if (p->session->outcome != SQL_DONE)
 			return true; /* the call has failed, but the connection is intact */
-		if (!send_command(p, c))
+		if (!send_command(p, command))
 			return false;
 		p->type_state = PQ_TYPES_UNKNOWN; /* for the next command */
 		p->sent++;
@@ -172,23 +172,23 @@ bool pq_pipeline_send_more(struct pq_pipeline *p)
 
 /*
  * Store the parameter types that the server has reported for the next command. A user-defined type
- * may be a domain over bytea, so it needs a second description, whose result columns have the base
- * types.
+ * may be a domain over bytea, so it needs a second description (describe_domains). That one has a
+ * result column with the base type for each unresolved parameter, in order.
  */
 static void use_description(struct pq_pipeline *p, const PGresult *result)
 {
-	const struct sql_command *c = &p->session->call.commands[p->sent];
+	const struct sql_command *command = &p->session->call.commands[p->sent];
 	bool is_second_description = p->type_state == PQ_TYPES_DECLARED;
 	int column = 0;
 
-	p->types = mem_resize(p->types, c->value_count, sizeof(*p->types));
+	p->types = mem_resize(p->types, command->value_count, sizeof(*p->types));
 	p->type_state = PQ_TYPES_RESOLVED;
-	for (size_t i = 0; i < c->value_count; i++) {
+	for (size_t i = 0; i < command->value_count; i++) {
 		p->types[i] = pq->PQparamtype(result, (int)i);
 		/* A type is unresolved if it is user-defined, and the value is not safe as text. */
-		if (is_unresolved(p, c, i) && is_second_description)
+		if (is_unresolved(p, command, i) && is_second_description)
 			p->types[i] = pq->PQftype(result, column++);
-		else if (is_unresolved(p, c, i))
+		else if (is_unresolved(p, command, i))
 			p->type_state = PQ_TYPES_DECLARED; /* ask for the second description */
 	}
 }
