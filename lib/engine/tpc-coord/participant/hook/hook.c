@@ -190,8 +190,10 @@ static enum txn_answer parse_answer(const struct invocation *invocation, struct 
 	int first = verb == TXN_PREPARE ? TXN_READ_ONLY : TXN_HEURISTIC_COMMIT;
 	int last = verb == TXN_PREPARE ? TXN_REFUSED : TXN_HEURISTIC_HAZARD;
 
-	if (word.len == 0 || (verb == TXN_FORGET && span_equal(word, UNSUPPORTED)))
-		return TXN_DONE;
+	if (word.len == 0)
+		return TXN_DONE; /* the exit status alone means success */
+	if (verb == TXN_FORGET && span_equal(word, UNSUPPORTED))
+		return TXN_DONE; /* forget is an optional verb */
 	for (int answer = first; answer <= last; answer++)
 		if (span_equal(word, span_str(txn_answer_names[answer])))
 			return (enum txn_answer)answer;
@@ -211,35 +213,32 @@ static void read_reason(struct span output, struct err *why)
 			       at + marker.len);
 }
 
-/* Answer a single call whose program has exited, and start the call that waited for it. */
+/* Answer a single call whose program has exited, and start a pending rollback or queued calls. */
 static void on_end(void *arg, const struct child_result *result)
 {
 	struct invocation *invocation = arg;
 	const struct participant_call *call = invocation->call;
 	const struct participant_call *pending_rollback = invocation->pending_rollback;
-	struct hook *h = invocation->owner;
+	struct hook *hook = invocation->owner;
 	enum txn_answer answer = TXN_UNKNOWN;
 	struct err why = { .text = "" };
 	struct span word;
 
 	if (evaluate_exit(invocation, result, &word, &why) == 0)
 		answer = parse_answer(invocation, word, &why);
-	if (h->config.prints_reasons && answer != TXN_DONE && invocation->output.size > 1) {
-		/*
-		 * This kind of hook prints the reason for an answer other than yes. Omit the final
-		 * newline.
-		 */
+	if (hook->config.prints_reasons && answer != TXN_DONE && invocation->output.size > 1) {
+		/* The output, without its final newline, is the reason for the answer. */
 		read_reason(span_of(invocation->output.data, invocation->output.size - 1), &why);
 	} else if (buf_error(&invocation->output) == 0) {
 		forward_output(invocation); /* it may explain the failure */
 	}
 	free_invocation(invocation);
-	h->running_count--;
+	hook->running_count--;
 	/* A rollback that has interrupted this prepare runs before the queued calls. */
 	if (pending_rollback != NULL)
-		start_call(h, pending_rollback, pending_rollback->deadline_ms);
+		start_call(hook, pending_rollback, pending_rollback->deadline_ms);
 	else
-		start_waiting(h);
+		start_waiting(hook);
 	participant_send_hint(call, why.hint);
 	call->on_answer(call->arg, answer, why.text);
 }
@@ -311,19 +310,20 @@ static void on_status(void *arg, const struct child_result *result)
 	bool wants_commit = call->verb == TXN_COMMIT;
 	bool is_committed = has_succeeded && span_starts(state, SPAN_LITERAL("committed"));
 	bool is_aborted = has_succeeded && span_starts(state, SPAN_LITERAL("aborted"));
-	struct hook *h = invocation->owner;
-	uint64_t deadline_ms = loop_now_ms(h->host->loop) + invocation->timeout_ms;
+	struct hook *hook = invocation->owner;
+	uint64_t deadline_ms = loop_now_ms(hook->host->loop) + invocation->timeout_ms;
 	enum txn_answer answer;
 
 	/* Remember that the hook lacks the optional verb, so that it is not asked again. */
-	h->has_no_status = h->has_no_status || (has_succeeded && span_equal(word, UNSUPPORTED));
+	hook->has_no_status =
+		hook->has_no_status || (has_succeeded && span_equal(word, UNSUPPORTED));
 	free_invocation(invocation);
-	h->running_count--;
+	hook->running_count--;
 	if (!is_committed && !is_aborted) {
-		run_program(h, call, deadline_ms, /* asks_status */ false);
+		run_program(hook, call, deadline_ms, /* asks_status */ false);
 		return;
 	}
-	start_waiting(h);
+	start_waiting(hook);
 	if (is_committed == wants_commit)
 		answer = TXN_DONE; /* the branch has ended as was decided */
 	else
@@ -443,10 +443,10 @@ static void on_batch_end(void *arg, const struct child_result *result)
 {
 	struct invocation *invocation = arg, *batch = invocation->batch, *next;
 	size_t confirmed_count = 0;
-	bool may_retry = !result->is_late;
+	bool has_ended_in_time = !result->is_late;
 	struct tree confirmed = TREE_INIT;
 	struct err why = { .text = "" };
-	struct hook *h = invocation->owner;
+	struct hook *hook = invocation->owner;
 	struct span word;
 
 	/* An answer word, such as "unsupported", means that the output is no list of IDs. */
@@ -456,25 +456,25 @@ static void on_batch_end(void *arg, const struct child_result *result)
 		if (tree_find(&confirmed, span_str(member->call->id)) != NULL)
 			confirmed_count++;
 	/* A hook that succeeds but confirms nothing is taken to lack the batch verbs. */
-	h->has_no_batch = h->has_no_batch || (result->code == 0 && confirmed_count == 0);
+	hook->has_no_batch = hook->has_no_batch || (result->code == 0 && confirmed_count == 0);
 	invocation->batch = NULL; /* keep the calls for the loop below */
 	free_invocation(invocation);
-	h->running_count--;
+	hook->running_count--;
 	for (; batch != NULL; batch = next) {
 		const struct participant_call *call = batch->call;
 		bool is_confirmed = tree_find(&confirmed, span_str(call->id)) != NULL;
 
 		next = batch->next;
-		if (!is_confirmed && may_retry) {
+		if (!is_confirmed && has_ended_in_time) {
 			batch->must_run_alone = true;
-			append_waiting(h, batch); /* queue the call again */
+			append_waiting(hook, batch); /* queue the call again */
 			continue;
 		}
 		mem_free(batch);
 		call->on_answer(call->arg, is_confirmed ? TXN_DONE : TXN_UNKNOWN, why.text);
 	}
 	tree_release(&confirmed);
-	start_waiting(h);
+	start_waiting(hook);
 }
 
 /* Count the calls at the head of the queue that can form one batch. */
@@ -495,28 +495,28 @@ static size_t count_batchable(const struct hook *h)
  * Move the first `count` queued calls into a batch, and run commit-many or rollback-many for it.
  * The program receives one line of input for each call.
  */
-static void start_batch(struct hook *h, size_t count)
+static void start_batch(struct hook *hook, size_t count)
 {
-	struct invocation *invocation = add_invocation(h), **batch_end = &invocation->batch;
+	struct invocation *invocation = add_invocation(hook), **batch_end = &invocation->batch;
 	const char *ids[BATCH_MAX];
-	struct hook_process_config config = { .verb = batch_verb_name(h->waiting->call->verb),
+	struct hook_process_config config = { .verb = batch_verb_name(hook->waiting->call->verb),
 					      .batch_ids = ids,
-					      .deadline_ms = loop_now_ms(h->host->loop) +
-							     h->waiting->timeout_ms,
+					      .deadline_ms = loop_now_ms(hook->host->loop) +
+							     hook->waiting->timeout_ms,
 					      .callbacks.on_end = on_batch_end };
 	const struct child_result failure = { .code = EXIT_RETRY };
 
 	for (; count > 0; count--) {
-		struct invocation *queued = h->waiting;
+		struct invocation *queued = hook->waiting;
 
-		dequeue(h, &h->waiting);
+		dequeue(hook, &hook->waiting);
 		buf_addf(&invocation->input, "%s\t%s\t%s\n", queued->call->id, queued->call->gid,
 			 queued->call->name);
 		ids[config.batch_count++] = queued->call->id;
 		*batch_end = queued;
 		batch_end = &queued->next;
 	}
-	h->running_count++;
+	hook->running_count++;
 	config.input = buf_span(&invocation->input);
 	if (!spawn(invocation, &config, NULL))
 		on_batch_end(invocation, &failure); /* queues the calls to run individually */
@@ -556,11 +556,12 @@ static void start_waiting(struct hook *h)
 
 void hook_call(void *participant, const struct participant_call *call)
 {
-	struct hook *h = participant;
+	struct hook *hook = participant;
 
-	if (call->verb == TXN_WORK) { /* prepare receives all of the work */
+	/* The program receives all of the work with the prepare, so only check the parameters. */
+	if (call->verb == TXN_WORK) {
 		struct err why = { .text = "" };
-		bool is_valid = !h->config.takes_parameters ||
+		bool is_valid = !hook->config.takes_parameters ||
 				hook_data_check_parameters(call->parameters, &why) == 0;
 
 		participant_send_hint(call, why.hint);
@@ -568,7 +569,7 @@ void hook_call(void *participant, const struct participant_call *call)
 		return;
 	}
 	/* If the branch is still preparing, stop that program; on_end then starts the rollback. */
-	for (struct invocation *invocation = h->calls;
+	for (struct invocation *invocation = hook->calls;
 	     invocation != NULL && call->verb == TXN_ROLLBACK; invocation = invocation->next)
 		if (invocation->call != NULL && invocation->call->verb == TXN_PREPARE &&
 		    strcmp(invocation->call->id, call->id) == 0) {
@@ -577,18 +578,18 @@ void hook_call(void *participant, const struct participant_call *call)
 			return;
 		}
 	/* If the prepare is still queued, both calls are answered without running the program. */
-	if (call->verb == TXN_ROLLBACK && cancel_waiting(h, call))
+	if (call->verb == TXN_ROLLBACK && cancel_waiting(hook, call))
 		return;
 	/*
 	 * A first attempt starts at once if there is room. A repeated call, as in recovery, is
 	 * queued until start_timer fires, so that it can be batched with others.
 	 */
 	if (call->attempt > 1)
-		loop_timer_set(h->start_timer, loop_now_ms(h->host->loop));
-	if (h->running_count < HOOK_RUNNING_MAX && call->attempt == 1)
-		start_call(h, call, call->deadline_ms); /* may answer, which frees the call */
+		loop_timer_set(hook->start_timer, loop_now_ms(hook->host->loop));
+	if (hook->running_count < HOOK_RUNNING_MAX && call->attempt == 1)
+		start_call(hook, call, call->deadline_ms); /* may answer, which frees the call */
 	else
-		enqueue(h, call);
+		enqueue(hook, call);
 }
 
 /* --- Lists. */

@@ -54,6 +54,10 @@ void hook_lock_init(struct hook_lock *l, const char *directory)
 	fd_release(fd);
 }
 
+/*
+ * Write the ID and start time of each survivor, a process that may not be signaled, to the lock
+ * file at path. A later call waits for those processes; see find_survivor.
+ */
 static void write_survivors(const char *path, const struct descendant_tree *signaled)
 {
 	char list[SURVIVORS_MAX * SURVIVOR_BYTES];
@@ -96,12 +100,12 @@ static pid_t find_survivor(int fd)
  * Determine from the lock file fd whether the earlier call that created it is still running. The
  * file records that call's process ID, start time (0 if unknown), deadline and boot ID.
  */
-static enum holder_state read_holder(struct hook_lock *l, int fd)
+static enum holder_state read_holder(struct hook_lock *lock, int fd)
 {
 	/* Test the lock first: once it is free, the record cannot change. */
 	bool is_locked = flock(fd, LOCK_EX | LOCK_NB) < 0;
 	char record[RECORD_BYTES];
-	struct wire w = wire_reader(span_of(record, sizeof(record)));
+	struct wire reader = wire_reader(span_of(record, sizeof(record)));
 	uint64_t pid, start_time;
 	bool is_past_deadline;
 	pid_t survivor;
@@ -109,24 +113,25 @@ static enum holder_state read_holder(struct hook_lock *l, int fd)
 	/* Without a record, a held lock means that the program is about to start. */
 	if (fd_read_at(fd, record, sizeof(record), 0) != RECORD_BYTES)
 		return is_locked ? HOLDER_RUNNING : HOLDER_GONE;
-	pid = wire_u64(&w);
-	start_time = wire_u64(&w);
-	is_past_deadline = clock_now_ms() >= wire_u64(&w);
+	pid = wire_u64(&reader);
+	start_time = wire_u64(&reader);
+	is_past_deadline = clock_now_ms() >= wire_u64(&reader);
 	/* A record that is invalid or from another boot identifies no process. */
 	if (pid == 0 || pid > INT32_MAX ||
-	    !span_equal(wire_raw(&w, sizeof(l->boot_id)), span_of(l->boot_id, sizeof(l->boot_id))))
+	    !span_equal(wire_raw(&reader, sizeof(lock->boot_id)),
+			span_of(lock->boot_id, sizeof(lock->boot_id))))
 		return is_locked ? HOLDER_RUNNING : HOLDER_GONE;
-	l->earlier_pid = (pid_t)pid;
+	lock->earlier_pid = (pid_t)pid;
 	/* The same start time proves that the recorded process is still alive. */
-	if (start_time != 0 && descendants_start_time(l->earlier_pid) == start_time)
+	if (start_time != 0 && descendants_start_time(lock->earlier_pid) == start_time)
 		return is_past_deadline ? HOLDER_OVERDUE : HOLDER_RUNNING;
 	/* Without /proc, the process ID may have been reused, so it must not be signaled. */
-	if (start_time == 0 && is_locked && kill(l->earlier_pid, 0) == 0)
+	if (start_time == 0 && is_locked && kill(lock->earlier_pid, 0) == 0)
 		return HOLDER_RUNNING;
 	/* The process has exited, but its termination may have left part of the call running. */
 	survivor = find_survivor(fd);
 	if (survivor != 0) {
-		l->earlier_pid = survivor;
+		lock->earlier_pid = survivor;
 		return HOLDER_RUNNING;
 	}
 	/* Other descendants that hold the lock count until the deadline. */
@@ -150,27 +155,27 @@ static enum holder_state examine_earlier_call(struct hook_lock *l, const char *p
 
 /*
  * Take the next step in terminating an overdue call, and return whether any of its processes is
- * left. The first step sends SIGTERM and sets l->kill_at_ms, which is 0 until then. From that time
- * on, each step sends SIGKILL.
+ * left. The first step sends SIGTERM and sets lock->kill_at_ms, which is 0 until then. Once that
+ * time has come, each step sends SIGKILL.
  */
-static bool continue_termination(struct hook_lock *l, const char *path)
+static bool continue_termination(struct hook_lock *lock, const char *path)
 {
 	size_t alive;
 	int signal_number = 0; /* during the grace period, only look for the processes */
 
-	if (l->kill_at_ms == 0)
+	if (lock->kill_at_ms == 0)
 		signal_number = SIGTERM;
-	else if (clock_now_ms() >= l->kill_at_ms)
+	else if (clock_now_ms() >= lock->kill_at_ms)
 		signal_number = SIGKILL;
 
-	if (l->kill_at_ms == 0)
-		l->kill_at_ms = clock_now_ms() + HOOK_GRACE_MS;
-	alive = descendants_signal_tree(&l->earlier_tree, l->earlier_pid, signal_number);
+	if (lock->kill_at_ms == 0)
+		lock->kill_at_ms = clock_now_ms() + HOOK_GRACE_MS;
+	alive = descendants_signal_tree(&lock->earlier_tree, lock->earlier_pid, signal_number);
 	if (signal_number != 0)
-		write_survivors(path, &l->earlier_tree);
+		write_survivors(path, &lock->earlier_tree);
 	if (alive > 0)
 		return true;
-	l->kill_at_ms = 0;
+	lock->kill_at_ms = 0;
 	return false;
 }
 
@@ -210,7 +215,7 @@ int hook_lock_acquire(struct hook_lock *l, const char *id, struct err *err)
 	/* Terminate an overdue call. Once none of its processes is left, look again. */
 	if (state == HOLDER_OVERDUE && !continue_termination(l, path))
 		state = examine_earlier_call(l, path);
-	if (state != HOLDER_GONE && l->earlier_pid != 0) {
+	if (state != HOLDER_GONE && l->earlier_pid != 0) { /* its process is known */
 		r = err_set(err, -EBUSY, "an earlier call is still running (process %d)",
 			    (int)l->earlier_pid);
 	} else if (state != HOLDER_GONE) {

@@ -147,13 +147,17 @@ static int spawn(struct hook_process *p, struct err *err)
 
 	if (r < 0)
 		return r;
-	/* The next call for a branch must not overlap a process that may not be signaled. */
+	/*
+	 * A single call or a batch waits even for processes that it may not signal, so that they
+	 * cannot overlap the next call for the branch. A listing has no branch.
+	 */
 	config.awaits_survivors = p->config.call != NULL || p->config.batch_count > 0;
 	if (p->config.input.len > 0) {
-		r = hook_data_open_input(p->config.input);
-		if (r < 0)
-			return err_wrap(err, err_set_errno(err, r), "cannot pass the input");
-		config.streams[STDIN_FILENO] = r;
+		int input_fd = hook_data_open_input(p->config.input);
+
+		if (input_fd < 0)
+			return err_wrap(err, err_set_errno(err, input_fd), "cannot pass the input");
+		config.streams[STDIN_FILENO] = input_fd;
 	}
 	config.argv = make_arguments(p, &arena);
 	config.variables = make_variables(p, &arena);

@@ -23,6 +23,7 @@ static void *create_exec(const struct participant_host *host, const char *addres
 	return hook_create(host, &config, err);
 }
 
+/* Create a hook that runs `rpc call HOST:PORT METHOD`, from the address HOST:PORT/METHOD. */
 static void *create_rpc(const struct participant_host *host, const char *address, struct err *err)
 {
 	struct buf command = BUF_INIT(4 * (TXN_PLAN_ADDRESS_BYTES + PATH_MAX));

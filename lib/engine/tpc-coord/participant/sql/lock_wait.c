@@ -131,14 +131,14 @@ static bool is_sibling(const struct lock_wait *w, uint32_t number, const char *n
  */
 static void describe_branch(struct lock_wait *w, const struct branch_id *id, struct buf *text)
 {
-	const struct blocker *b = &w->blocker;
+	const struct blocker *blocker = &w->blocker;
 	/*
 	 * A tag that dialect_tag has shortened has no start time, and may lack the end of the GID.
 	 */
-	bool may_be_cut = id->begun_s == 0 && strlen(b->name) == DIALECT_TAG_BYTES;
+	bool may_be_cut = id->begun_s == 0 && strlen(blocker->name) == DIALECT_TAG_BYTES;
 
 	/* The blocker may be another branch of the transaction that is waiting. */
-	w->is_own_transaction = is_sibling(w, id->number, b->name);
+	w->is_own_transaction = is_sibling(w, id->number, blocker->name);
 	buf_addf(text, "participant %" PRIu32 " of ", id->number + 1);
 	if (w->is_own_transaction) {
 		buf_add_str(text, "this transaction, which is the same database");
@@ -146,10 +146,11 @@ static void describe_branch(struct lock_wait *w, const struct branch_id *id, str
 			  "the same rows to one participant";
 		return;
 	}
-	buf_addf(text, "the %stpc-coord transaction %.*s%s", b->session == 0 ? "prepared " : "",
-		 (int)id->gid.len, id->gid.data, may_be_cut ? "..." : "");
-	if (b->session == 0) {
-		buf_addf(text, " (branch %s)", b->name);
+	buf_addf(text, "the %stpc-coord transaction %.*s%s",
+		 blocker->session == 0 ? "prepared " : "", (int)id->gid.len, id->gid.data,
+		 may_be_cut ? "..." : "");
+	if (blocker->session == 0) {
+		buf_addf(text, " (branch %s)", blocker->name);
 		w->hint = PARTICIPANT_LOCK_HINT;
 	}
 }
@@ -229,15 +230,15 @@ static void add_candidate(const struct lock_wait *w, const char *id, struct buf 
  * results the row belongs to: 1 for a metadata lock, 4 for a prepared branch, and 2 or 3 for the
  * blocker itself.
  */
-static void on_blocker_row(void *arg, const char *const *values, size_t count)
+static void on_blocker_row(void *arg, const char *const *values, size_t column_count)
 {
 	struct lock_wait *w = arg;
 	struct blocker *b = &w->blocker;
 	struct branch_id id;
 
-	if (count == 1) {
+	if (column_count == 1) {
 		b->is_metadata = true; /* MariaDB: the call waits for a metadata lock */
-	} else if (count == 4) {
+	} else if (column_count == 4) {
 		/*
 		 * MariaDB's XA RECOVER: values[3] is the ID of a prepared branch, which may be the
 		 * blocker. A valid branch ID needs no escaping.
@@ -245,11 +246,11 @@ static void on_blocker_row(void *arg, const char *const *values, size_t count)
 		if (values[3] != NULL && branch_id_read(span_str(values[3]), &id) &&
 		    w->candidate_count++ < PREPARED_MAX)
 			add_candidate(w, values[3], &w->candidates);
-	} else if (count >= 2 && values[0] != NULL) {
+	} else if (column_count >= 2 && values[0] != NULL) {
 		/* The blocker: its session, its user and, on PostgreSQL, its name. */
 		b->is_known = num_parse(span_str(values[0]), 0, UINT64_MAX, &b->session) == 0;
 		(void)snprintf(b->user, sizeof(b->user), "%s", values[1] != NULL ? values[1] : "");
-		add_possible_name(b, count > 2 ? values[2] : NULL);
+		add_possible_name(b, column_count > 2 ? values[2] : NULL);
 	}
 }
 
@@ -292,7 +293,10 @@ static void on_blocker_answer(void *arg, const struct sql_answer *a)
 		return;
 	}
 	buf_addf(&query, "SET @blocker = NULLIF(%" PRIu64 ", 0); SELECT ''", w->blocker.session);
-	/* Test the prepared branches and, if the blocker has a session, this transaction's. */
+	/*
+	 * Add one SELECT for each branch that may be the blocker: the prepared ones and, if the
+	 * blocker has a session, those of the waiting transaction.
+	 */
 	buf_add(&query, buf_span(&w->candidates));
 	for (uint32_t i = 0; w->blocker.session != 0 && i < TXN_BRANCHES_MAX; i++)
 		if (write_sibling(w, i, id))

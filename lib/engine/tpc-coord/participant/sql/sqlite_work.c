@@ -119,13 +119,16 @@ static int authorize(void *arg, int action, const char *name, const char *value,
 	if (action == SQLITE_PRAGMA && value != NULL) { /* the pragma is set, not read */
 		if (is_fixed_pragma(name))
 			return SQLITE_DENY;
-		/* This discards the pending violations, which only a full check finds again. */
+		/*
+		 * Turning defer_foreign_keys off discards the pending violations. Allow that only
+		 * if a check of all keys at the end of the work will find them again.
+		 */
 		if (sqlite->sqlite3_stricmp(name, "defer_foreign_keys") == 0 && !is_on(value) &&
 		    !w->checks_keys_at_end)
 			return SQLITE_DENY;
 		if (sqlite->sqlite3_stricmp(name, "foreign_keys") == 0)
 			w->suspends_keys = !is_on(value);
-		w->checks_keys_at_end |= w->suspends_keys;
+		w->checks_keys_at_end |= w->suspends_keys; /* once suspended, always checked */
 	}
 	return action == SQLITE_TRANSACTION || action == SQLITE_ATTACH ? SQLITE_DENY : SQLITE_OK;
 }
@@ -182,9 +185,7 @@ static bool parse_integer(struct span text, int64_t *out)
 	return true;
 }
 
-/*
- * Bind a number as an integer if possible, and otherwise as a double, unless that would round it.
- */
+/* Bind a number as an integer if possible, or else as a double. Fail if that would round it. */
 static int bind_number(struct sqlite_work *w, int index, const struct txn_parameter *p)
 {
 	size_t significant_digits = 0;
@@ -333,7 +334,10 @@ static bool count_rows(struct sqlite_work *w, uint64_t *count_out)
 
 	(void)sql_text_next_token(&rest, SQL_TEXT_SQLITE, &first); /* a statement is not empty */
 	*count_out = w->row_count;
-	/* A query counts its rows. ALTER TABLE may have the result columns of an internal check. */
+	/*
+	 * A statement with result columns counts the rows that it has returned. ALTER TABLE has no
+	 * count, although an internal check may give it such columns.
+	 */
 	if (sqlite->sqlite3_column_count(w->prepared) > 0)
 		return !is_token(&first, "alter");
 	/* Of the other statements, only those that change rows have a count. */
