@@ -90,8 +90,12 @@ static int open_records(struct call_records *records, const struct file_hook *ho
 	records->calls_fd = file_tree_open(records->lists_fd, CALLS);
 	if (records->calls_fd < 0)
 		return report_calls_error(records, records->calls_fd, err);
+	/*
+	 * Make the path to the records durable, unless PRUNED shows that an earlier call did so:
+	 * the first prepare creates that file after this sync.
+	 */
 	if (faccessat(records->calls_fd, PRUNED, F_OK, 0) == 0)
-		return 0; /* the first prepare creates that file after the following sync */
+		return 0;
 	r = file_sync_ancestors(records->calls_fd);
 	return r < 0 ? report_calls_error(records, r, err) : 0;
 }
@@ -300,9 +304,10 @@ static enum txn_answer stage(struct call_records *records, const struct file_cha
 
 	for (unsigned attempt = 1;; attempt++) {
 		enum txn_answer answer = file_stage_prepare(&s, changes, err);
+		bool is_file_locked = answer == TXN_UNKNOWN;
 
-		if (answer != TXN_UNKNOWN)
-			return answer; /* TXN_UNKNOWN would mean that a file is locked */
+		if (!is_file_locked)
+			return answer;
 		if (attempt == FILE_STAGE_WARNING_ATTEMPT)
 			log_warning_hint(LOG_TEXT("%s: waiting for %s", records->dir, err->text),
 					 "%s", err->hint);
@@ -401,8 +406,8 @@ static enum txn_answer commit_locked(const struct call_records *records,
 	if (state->is_prepared)
 		return commit_prepared(records, state, err);
 	/*
-	 * Commit again, because the earlier commit may have missed changes without leaving the
-	 * MIXED marker.
+	 * An earlier commit has finished. It may have missed changes and died before it added the
+	 * MIXED marker, so let file_stage_commit report its result again.
 	 */
 	if (state->has_commit_begun && !state->is_mixed)
 		return commit_prepared(records, state, err);
