@@ -95,6 +95,7 @@ static uint32_t awaiting_receivers(const struct alert_core *c,
 	for (size_t i = 0; i < c->queue_count; i++)
 		if (c->queues[i].route.after_ms > 0 && !may_escalate)
 			receivers &= ~((uint32_t)1 << i);
+	/* Do not wait for an alert that is put off until the dependency's maintenance ends. */
 	if (is_in_maintenance(outage))
 		receivers &= ~outage->deferred;
 	return receivers & ~outage->answered;
@@ -114,14 +115,17 @@ static void waive(struct alert_core *c, struct alert_incident *incident, uint32_
 }
 
 /*
- * Work out from the outages of an incident's dependencies for which receivers the incident is
- * suppressed, deferred, held and waived. Each set has one bit per receiver.
+ * Work out from the outages of an incident's dependencies which receivers get no alert about the
+ * incident. Each set has one bit per receiver; alert_dependency.h has the full rules.
+ *
+ * The alert is "suppressed" if the alert about an outage stands for it, and "deferred" until
+ * maintenance ends. It is "held" in both cases, and while the alert about an outage is awaited.
  */
 static void review(struct alert_core *c, struct alert_incident *incident)
 {
 	struct wire names =
 		wire_reader(span_of(incident->dependencies, incident->dependencies_size));
-	uint32_t suppressed = 0, held = 0, withheld;
+	uint32_t suppressed = 0, awaiting = 0, withheld;
 	struct span name;
 
 	/* Each name is preceded by one byte with its length. */
@@ -144,11 +148,12 @@ static void review(struct alert_core *c, struct alert_incident *incident)
 			suppressed_itself =
 				outage->suppressed & ~outage->attempted & outage->selected;
 			suppressed |= accepted | outage->waived | suppressed_itself;
-			held |= awaiting_receivers(c, incident, outage);
+			awaiting |= awaiting_receivers(c, incident, outage);
 		}
 	}
 	if (suppressed != incident->suppressed)
 		c->due_at = 0; /* tick again: its dependents may have been reviewed already */
+	/* An alert whose suppression ends during maintenance waits for the end of maintenance. */
 	if (is_in_maintenance(incident))
 		incident->deferred = (incident->deferred | incident->suppressed) & ~suppressed;
 	else
@@ -156,7 +161,7 @@ static void review(struct alert_core *c, struct alert_incident *incident)
 	incident->suppressed = suppressed;
 	withheld = suppressed | incident->deferred;
 	/* A receiver that may have got the alert needs it, so that the recovery can follow. */
-	incident->held = (held | withheld) & ~incident->attempted;
+	incident->held = (awaiting | withheld) & ~incident->attempted;
 	/* If it has ended while withheld, and was never sent, the receiver never learns of it. */
 	if (incident->ended_ms != 0)
 		waive(c, incident, withheld & incident->owed & ~incident->attempted);
