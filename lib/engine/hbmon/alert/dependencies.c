@@ -88,13 +88,13 @@ static int check_names(const struct config_sections *all, const struct config_se
 }
 
 /*
- * Refuse a dependency cycle that is reachable from section s, by a depth-first search. visits maps
+ * Refuse a dependency cycle that is reachable from section, by a depth-first search. visits maps
  * the address of a section to VISIT_OPEN while it is on the path, and then to VISIT_DONE.
  *
  * path is the stack of the search. Each element is a cursor over the dependencies of one section
- * (its .self), and s is the next dependency of the top one, or NULL.
+ * (its .self). In each step, section is the next dependency of the top element, or NULL.
  */
-static int check_cycles(const struct config_sections *all, const struct config_section *s,
+static int check_cycles(const struct config_sections *all, const struct config_section *section,
 			struct map *visits, struct err *err)
 {
 	size_t depth = 0, cap = 0;
@@ -102,21 +102,22 @@ static int check_cycles(const struct config_sections *all, const struct config_s
 	int r = 0;
 
 	do {
-		if (s == NULL) {
+		if (section == NULL) {
 			/* The last section on the path has no more dependencies, so leave it. */
-			s = path[--depth].self;
-			*map_find(visits, span_of(&s, sizeof(s))) = VISIT_DONE;
-		} else if (map_add(visits, span_of(&s, sizeof(s)), VISIT_OPEN)) {
+			section = path[--depth].self;
+			*map_find(visits, span_of(&section, sizeof(section))) = VISIT_DONE;
+		} else if (map_add(visits, span_of(&section, sizeof(section)), VISIT_OPEN)) {
 			/* This is the first visit, so descend into the section. */
 			path = mem_room(path, depth, &cap, sizeof(path[0]));
-			path[depth++] = cursor_of(s);
-		} else if (depth > 0 && *map_find(visits, span_of(&s, sizeof(s))) == VISIT_OPEN) {
+			path[depth++] = cursor_of(section);
+		} else if (depth > 0 &&
+			   *map_find(visits, span_of(&section, sizeof(section))) == VISIT_OPEN) {
 			/* The section is already on the path. */
 			r = config_section_error(path[depth - 1].self, "depends-on", err,
 						 "depends-on: forms a cycle with [%s %s]",
-						 s->type->name, s->name);
+						 section->type->name, section->name);
 		}
-		s = depth > 0 ? cursor_next(all, &path[depth - 1]) : NULL;
+		section = depth > 0 ? cursor_next(all, &path[depth - 1]) : NULL;
 	} while (r == 0 && depth > 0);
 	mem_free(path);
 	return r;
@@ -141,31 +142,32 @@ int dependencies_check(const struct config_sections *sections, struct err *err)
 	return r;
 }
 
-uint64_t dependencies_list(const struct config_sections *sections, const struct incident *i,
+/* Return the longest time until a probe is declared down, which takes `fall` failed checks. */
+static uint64_t probe_detect_ms(const struct probe_settings *probe)
+{
+	return probe->fall * num_max(probe->interval_ms, probe->timeout_ms) + probe->timeout_ms;
+}
+
+uint64_t dependencies_list(const struct config_sections *sections, const struct incident *incident,
 			   struct buf *out)
 {
-	struct span name = span_str(i->name);
-	struct cursor c =
-		cursor_new(config_sections_find(sections, type_of(sections, i->type), name),
-			   subject_labels_find(sections, i->type, name).depends_on);
-	const struct config_section *s;
+	struct span name = span_str(incident->name);
+	struct cursor cursor =
+		cursor_new(config_sections_find(sections, type_of(sections, incident->type), name),
+			   subject_labels_find(sections, incident->type, name).depends_on);
+	const struct config_section *dependency;
 	uint64_t detect_ms = 0;
 
-	while ((s = cursor_next(sections, &c)) != NULL) {
+	while ((dependency = cursor_next(sections, &cursor)) != NULL) {
 		char room[HEARTBEAT_NAME_BYTES + 1];
-		struct span key = subject_key(span_str(s->name), (enum subject_type)c.type, room);
+		struct span key = subject_key(span_str(dependency->name),
+					      (enum subject_type)cursor.type, room);
 
 		/* Each key is preceded by one byte with its length. */
 		buf_add_char(out, (char)key.len);
 		buf_add(out, key);
-		if (c.type == SUBJECT_PROBE) {
-			const struct probe_settings *p = s->values;
-
-			/* It takes `fall` failed checks to declare a probe down. */
-			detect_ms = num_max(detect_ms,
-					    p->fall * num_max(p->interval_ms, p->timeout_ms) +
-						    p->timeout_ms);
-		}
+		if (cursor.type == SUBJECT_PROBE)
+			detect_ms = num_max(detect_ms, probe_detect_ms(dependency->values));
 	}
 	return detect_ms;
 }

@@ -143,7 +143,7 @@ struct alert_observation subject_health_observe(const struct subject *s, const s
 						enum alert_kind kind,
 						struct subject_health_room *room)
 {
-	struct alert_observation o = {
+	struct alert_observation observation = {
 		.failure = { .kind = kind,
 			     .subject = subject_key(span_str(e->name), e->type, room->key) },
 		.health = judge_event(s, e, kind),
@@ -160,14 +160,15 @@ struct alert_observation subject_health_observe(const struct subject *s, const s
 	 * end of the incident. That excludes a subject that has no result yet (pending). For the
 	 * kinds other than ALERT_DOWN, it also excludes one that is still degraded.
 	 */
-	o.is_recovering = o.health == ALERT_UNDECIDED && e->state == PEER_UP &&
-			  e->reason.kind != CAUSE_PENDING &&
-			  (kind == ALERT_DOWN || !is_degraded(s, e));
+	observation.is_recovering = observation.health == ALERT_UNDECIDED && e->state == PEER_UP &&
+				    e->reason.kind != CAUSE_PENDING &&
+				    (kind == ALERT_DOWN || !is_degraded(s, e));
 	/* Maintenance masks a failure, announced or not, so that it opens no incident. */
-	o.is_masked = o.is_paused && (o.health == ALERT_FAILING || is_down);
-	if (o.is_masked)
-		o.health = ALERT_UNDECIDED;
-	if (o.health == ALERT_FAILING)
-		describe_failure(s, e, &o.failure, room->details);
-	return o;
+	observation.is_masked =
+		observation.is_paused && (observation.health == ALERT_FAILING || is_down);
+	if (observation.is_masked)
+		observation.health = ALERT_UNDECIDED;
+	if (observation.health == ALERT_FAILING)
+		describe_failure(s, e, &observation.failure, room->details);
+	return observation;
 }

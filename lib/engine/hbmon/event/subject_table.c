@@ -146,32 +146,36 @@ static void schedule_timer(struct subject *s)
  * Complete an event with the subject's condition and incident, post it, and store it as the
  * subject's last event. It triggers hooks and alerts unless announcement is SUPPRESSION_QUIET.
  */
-static void post_event(struct subject *s, const struct event *change,
+static void post_event(struct subject *subject, const struct event *change,
 		       enum suppression_result announcement)
 {
-	const struct suppression *suppression = &s->suppression;
-	struct event e = *change, *added;
+	const struct suppression *suppression = &subject->suppression;
+	struct event event = *change, *posted;
 
-	e.condition = suppression_condition(suppression, loop_now_ms(s->owner->config.loop));
-	e.is_announced = announcement != SUPPRESSION_QUIET;
-	e.announced = suppression->announced_state;
-	e.announced_degraded = suppression->announced_degraded;
-	e.has_hidden_failure = suppression->has_hidden_failure;
-	/* Maintenance and flapping hide the degraded condition, which a restart must restore. */
-	if (suppression->state == PEER_UP && e.condition != SUPPRESSION_CONDITION_NONE &&
-	    e.condition != SUPPRESSION_CONDITION_DEGRADED)
-		e.has_hidden_failure = suppression->is_degraded;
-	e.maintenance_until_ms = until_wall_ms(suppression);
+	event.condition =
+		suppression_condition(suppression, loop_now_ms(subject->owner->config.loop));
+	event.is_announced = announcement != SUPPRESSION_QUIET;
+	event.announced = suppression->announced_state;
+	event.announced_degraded = suppression->announced_degraded;
+	event.has_hidden_failure = suppression->has_hidden_failure;
+	/*
+	 * An event has one condition, so maintenance or flapping hides that a subject is degraded.
+	 * Store that in has_hidden_failure instead, from which a restart restores it.
+	 */
+	if (suppression->state == PEER_UP && event.condition != SUPPRESSION_CONDITION_NONE &&
+	    event.condition != SUPPRESSION_CONDITION_DEGRADED)
+		event.has_hidden_failure = suppression->is_degraded;
+	event.maintenance_until_ms = until_wall_ms(suppression);
 	if (!suppression->is_degraded)
-		e.warnings = 0;
-	added = event_queue_post(s->owner->config.events, &e);
+		event.warnings = 0;
+	posted = event_queue_post(subject->owner->config.events, &event);
 	/* An incident is identified by the number of the event with which the subject went down. */
-	if (s->state != PEER_DOWN)
-		added->incident = 0;
-	else if (added->incident == 0)
-		added->incident = added->number;
-	set_last(s, added);
-	schedule_timer(s);
+	if (subject->state != PEER_DOWN)
+		posted->incident = 0;
+	else if (posted->incident == 0)
+		posted->incident = posted->number;
+	set_last(subject, posted);
+	schedule_timer(subject);
 }
 
 /* Post an event that leaves the state unchanged, such as a change of condition. */
@@ -232,66 +236,69 @@ static void carry_over(struct subject *s, struct event *e)
 	s->state = state;
 }
 
-void subject_table_update(struct subject_table *s, const struct event *change)
+void subject_table_update(struct subject_table *table, const struct event *change)
 {
-	struct subject *subject = subject_table_find(s, span_str(change->name), change->type);
-	struct event e = *change;
+	struct subject *subject = subject_table_find(table, span_str(change->name), change->type);
+	struct event event = *change;
 	bool is_new = subject == NULL || subject->state == PEER_UNKNOWN;
 	enum suppression_result announcement;
 	uint64_t maintenance_ms;
 
 	if (subject == NULL)
-		subject = add_subject(s, change);
-	carry_over(subject, &e);
+		subject = add_subject(table, change);
+	carry_over(subject, &event);
 	/*
 	 * The callback applies operators' requests, and returns a new subject's maintenance time.
 	 */
-	maintenance_ms = s->prepare == NULL ? 0 : s->prepare(s->prepare_arg, subject, &e, is_new);
+	maintenance_ms = table->prepare == NULL
+				 ? 0
+				 : table->prepare(table->prepare_arg, subject, &event, is_new);
 	if (is_new && maintenance_ms > 0)
 		suppression_maintain(&subject->suppression,
-				     loop_now_ms(s->config.loop) + maintenance_ms);
+				     loop_now_ms(table->config.loop) + maintenance_ms);
 	/*
 	 * A probe that was down, and then suspect only while its quorum was missing, has not failed
 	 * again, so nothing is announced.
 	 */
-	if (e.type == SUBJECT_PROBE && e.state == PEER_DOWN &&
+	if (event.type == SUBJECT_PROBE && event.state == PEER_DOWN &&
 	    subject->suppression.state == PEER_DOWN) {
 		subject->suppression.is_suspect = false;
-		post_event(subject, &e, SUPPRESSION_QUIET);
+		post_event(subject, &event, SUPPRESSION_QUIET);
 		return;
 	}
-	announcement =
-		suppression_change(&subject->suppression, e.state, event_cause_to_peer(e.cause),
-				   loop_now_ms(s->config.loop));
+	announcement = suppression_change(&subject->suppression, event.state,
+					  event_cause_to_peer(event.cause),
+					  loop_now_ms(table->config.loop));
 	/* The first contact with a monitor runs no hooks. */
-	if (is_new && e.type == SUBJECT_MONITOR && e.state == PEER_UP)
+	if (is_new && event.type == SUBJECT_MONITOR && event.state == PEER_UP)
 		announcement = SUPPRESSION_QUIET;
-	post_event(subject, &e, announcement);
+	post_event(subject, &event, announcement);
 }
 
 /* Post the event that is due when flapping, the delay of a change, or maintenance has ended. */
 static void on_due(void *arg)
 {
-	struct subject *s = arg;
-	enum peer_state before = s->suppression.announced_state;
-	bool was_maintained = s->suppression.maintenance_until_ms != 0;
-	uint64_t now_ms = loop_now_ms(s->owner->config.loop);
-	enum suppression_result announcement = suppression_tick(&s->suppression, now_ms);
-	struct event last = subject_last_event(s);
+	struct subject *subject = arg;
+	enum peer_state announced_before = subject->suppression.announced_state;
+	bool was_maintained = subject->suppression.maintenance_until_ms != 0;
+	uint64_t now_ms = loop_now_ms(subject->owner->config.loop);
+	enum suppression_result announcement = suppression_tick(&subject->suppression, now_ms);
+	struct event last = subject_last_event(subject);
 
 	if (announcement == SUPPRESSION_STABLE) { /* flapping has ended */
-		post_same_state(s, before, (struct event_cause){ .kind = CAUSE_STABLE },
-				announcement);
+		post_same_state(subject, announced_before,
+				(struct event_cause){ .kind = CAUSE_STABLE }, announcement);
 	} else if (announcement != SUPPRESSION_QUIET) { /* a withheld change is announced now */
-		/* An operator's request may have followed the failure, with a cause of its own. */
-		post_same_state(s, before, s->state == PEER_DOWN ? last.reason : last.cause,
+		/* For a failure, use its reason: the last cause may be an operator's request. */
+		post_same_state(subject, announced_before,
+				subject->state == PEER_DOWN ? last.reason : last.cause,
 				announcement);
-	} else if (was_maintained && s->suppression.maintenance_until_ms == 0) {
+	} else if (was_maintained && subject->suppression.maintenance_until_ms == 0) {
 		/* Maintenance has ended, and there is no change to announce. */
-		post_same_state(s, last.state, (struct event_cause){ .kind = CAUSE_MAINTENANCE },
-				announcement);
+		post_same_state(subject, last.state,
+				(struct event_cause){ .kind = CAUSE_MAINTENANCE }, announcement);
 	} else {
-		schedule_timer(s);
+		schedule_timer(subject);
 	}
 }
 
@@ -332,31 +339,35 @@ bool subject_set_degraded(struct subject *s, bool is_degraded)
 	return true;
 }
 
-bool subject_degrade(struct subject *s, struct event_cause cause, unsigned warnings,
+bool subject_degrade(struct subject *subject, struct event_cause cause, unsigned warnings,
 		     struct span output)
 {
-	uint64_t now_ms = loop_now_ms(s->owner->config.loop);
-	struct event e = subject_last_event(s);
+	uint64_t now_ms = loop_now_ms(subject->owner->config.loop);
+	struct event event = subject_last_event(subject);
 
-	if (s->suppression.state != PEER_UP)
+	if (subject->suppression.state != PEER_UP)
 		return false;
-	e.previous = s->state;
-	e.cause = cause;
-	e.number = 0; /* the queue assigns a new one */
-	e.output = output;
-	e.warnings = warnings;
-	/* CAUSE_DUPLICATE means that several processes use the sender's name. */
-	if (cause.kind == CAUSE_DUPLICATE && s->suppression.is_degraded) {
-		post_event(s, &e, SUPPRESSION_QUIET);
-	} else if (cause.kind == CAUSE_DUPLICATE || s->suppression.is_degraded) {
+	event.previous = subject->state;
+	event.cause = cause;
+	event.number = 0; /* the queue assigns a new one */
+	event.output = output;
+	event.warnings = warnings;
+	/*
+	 * CAUSE_DUPLICATE means that several processes use the sender's name. That is not announced
+	 * if the sender is degraded already.
+	 */
+	if (cause.kind == CAUSE_DUPLICATE && subject->suppression.is_degraded) {
+		post_event(subject, &event, SUPPRESSION_QUIET);
+	} else if (cause.kind == CAUSE_DUPLICATE || subject->suppression.is_degraded) {
 		/*
-		 * Announce it without counting it toward flapping, which suits a further warning.
+		 * Announce a duplicate or a further warning, but do not count it toward flapping.
 		 * If a duplicate counted, the death of one process could start flapping, and that
 		 * would delay the alert for the other process.
 		 */
-		post_event(s, &e, suppression_warn(&s->suppression, now_ms));
+		post_event(subject, &event, suppression_warn(&subject->suppression, now_ms));
 	} else {
-		post_event(s, &e, suppression_degrade(&s->suppression, true, now_ms));
+		post_event(subject, &event,
+			   suppression_degrade(&subject->suppression, true, now_ms));
 	}
 	return true;
 }
@@ -413,16 +424,17 @@ bool subject_forget(struct subject *s)
 
 /* --- Restoring after a restart. */
 
-void subject_table_restore(struct subject_table *s, const struct event *e)
+void subject_table_restore(struct subject_table *table, const struct event *event)
 {
-	struct subject *subject = subject_table_find(s, span_str(e->name), e->type);
-	enum peer_state state = e->state;
+	struct subject *subject = subject_table_find(table, span_str(event->name), event->type);
+	enum peer_state state = event->state;
+	/* During maintenance or flapping, has_hidden_failure records that it is degraded. */
 	bool has_hidden_warning =
-		e->has_hidden_failure && e->condition != SUPPRESSION_CONDITION_NONE;
+		event->has_hidden_failure && event->condition != SUPPRESSION_CONDITION_NONE;
 	struct suppression *suppression;
 
 	if (subject == NULL)
-		subject = add_subject(s, e);
+		subject = add_subject(table, event);
 	subject->state = state;
 	suppression = &subject->suppression;
 	/*
@@ -432,17 +444,17 @@ void subject_table_restore(struct subject_table *s, const struct event *e)
 	if (state != PEER_SUSPECT)
 		suppression->state = state;
 	else if (suppression->state == PEER_UNKNOWN)
-		suppression->state = e->announced;
+		suppression->state = event->announced;
 	suppression->is_suspect = state == PEER_SUSPECT;
-	suppression->is_degraded = e->condition == SUPPRESSION_CONDITION_DEGRADED ||
+	suppression->is_degraded = event->condition == SUPPRESSION_CONDITION_DEGRADED ||
 				   (suppression->state == PEER_UP && has_hidden_warning);
 	/* The penalty is not stored, so the timer announces the end of flapping at once. */
-	suppression->is_flapping = e->condition == SUPPRESSION_CONDITION_FLAPPING;
-	suppression->announced_state = e->announced;
-	suppression->announced_degraded = e->announced_degraded;
-	suppression->has_hidden_failure = e->has_hidden_failure;
-	suppression->maintenance_until_ms = until_loop_ms(e->maintenance_until_ms);
-	set_last(subject, e);
+	suppression->is_flapping = event->condition == SUPPRESSION_CONDITION_FLAPPING;
+	suppression->announced_state = event->announced;
+	suppression->announced_degraded = event->announced_degraded;
+	suppression->has_hidden_failure = event->has_hidden_failure;
+	suppression->maintenance_until_ms = until_loop_ms(event->maintenance_until_ms);
+	set_last(subject, event);
 }
 
 void subject_table_start(struct subject_table *s)

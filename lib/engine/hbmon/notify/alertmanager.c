@@ -75,6 +75,7 @@ static void add_alert(struct json_write *j, const struct notification *n)
 	json_end_object(j);
 	add_member(j, "generatorURL", message.fields[MESSAGE_URL]);
 	add_member(j, "startsAt", message.fields[MESSAGE_STARTED]);
+	/* An alert whose labels or receiver no longer apply is withdrawn: it ends at its start. */
 	if (n->incidents->is_withdrawn)
 		add_member(j, "endsAt", message.fields[MESSAGE_STARTED]);
 	else if (n->is_resolved) /* an end before the start would be refused */

@@ -45,34 +45,38 @@ static bool is_secret(const char *key, const char *value)
 	return strcmp(key, "ping-id") == 0 && value[0] != '\0';
 }
 
+static bool has_path(const char *const *paths, size_t count, const char *path)
+{
+	while (count > 0 && strcmp(paths[count - 1], path) != 0)
+		count--;
+	return count > 0;
+}
+
 void config_warnings_log_secrets(const struct config_sections *all)
 {
-	const struct config_section *s = NULL;
+	const struct config_section *section = NULL;
 	const char **seen_paths = NULL;
 	size_t seen_count = 0, cap = 0;
 
-	for (int type = 0; (s = next_section(all, &type, s)) != NULL;) {
-		const char *key = config_section_find_key(s, is_secret);
-		const char *path = config_section_path(s);
-		size_t i = seen_count;
+	for (int type = 0; (section = next_section(all, &type, section)) != NULL;) {
+		const char *key = config_section_find_key(section, is_secret);
+		const char *path = config_section_path(section);
 		struct stat st;
 		struct err err;
 
 		if (key == NULL)
 			continue; /* the section has no secret */
-		/* Search the files that have been checked, so that each gets one warning. */
-		while (i > 0 && strcmp(seen_paths[i - 1], path) != 0)
-			i--;
-		if (i > 0)
-			continue; /* found */
+		if (has_path(seen_paths, seen_count, path))
+			continue; /* each file gets only one warning */
 		seen_paths = mem_room(seen_paths, seen_count, &cap, sizeof(seen_paths[0]));
 		seen_paths[seen_count++] = path;
 		if (stat(path, &st) < 0 || !S_ISREG(st.st_mode))
 			continue;
 		if ((st.st_mode & S_IROTH) == 0)
 			continue; /* it is not world-readable */
-		(void)config_section_error(
-			s, key, &err, "%s is confidential, but the file is world-readable", key);
+		(void)config_section_error(section, key, &err,
+					   "%s is confidential, but the file is world-readable",
+					   key);
 		log_warning_hint(err.text, "give it the monitor's group, and chmod o-r %s",
 				 HINT_PATH(path));
 	}

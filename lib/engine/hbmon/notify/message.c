@@ -149,6 +149,7 @@ static void add_incident(struct json_write *j, const struct notification *n,
 
 	json_begin_object(j, NULL);
 	json_text(j, "id", span_str(incident->id));
+	/* The fields from MESSAGE_TYPE on describe a single incident. */
 	for (size_t field = MESSAGE_TYPE; field < MESSAGE_FIELDS; field++) {
 		/* The severity is not among these fields; it is written before the cause. */
 		if (field == MESSAGE_CAUSE)

@@ -162,35 +162,35 @@ static void add_to_group(struct status_view *v, const struct status_entry *e, si
 	add_to_totals(&v->groups[v->group_count - 1].totals, e);
 }
 
-void status_view_fill(struct status_view *v)
+void status_view_fill(struct status_view *view)
 {
 	size_t group_cap = 0;
 
 	/* Without a shared state, this is the only monitor. */
-	v->monitors = (struct shared_view){ .count = 1, .quorum = 1, .live = 1 };
-	if (v->source.shared != NULL)
-		v->monitors = shared_state_view(v->source.shared);
-	status_source_each(&v->source, add_entry, v);
+	view->monitors = (struct shared_view){ .count = 1, .quorum = 1, .live = 1 };
+	if (view->source.shared != NULL)
+		view->monitors = shared_state_view(view->source.shared);
+	status_source_each(&view->source, add_entry, view);
 	/* Add the monitors and receivers that have never failed. */
-	status_source_each_unfailed(&v->source, add_entry, v);
+	status_source_each_unfailed(&view->source, add_entry, view);
 	/* Sort by group, with the services (monitors, the quorum and receivers) last. */
-	if (v->entry_count > 0)
-		qsort(v->entries, v->entry_count, sizeof(v->entries[0]), compare_entries);
-	for (size_t i = 0; i < v->entry_count; i++) {
-		const struct status_entry *entry = &v->entries[i];
+	if (view->entry_count > 0)
+		qsort(view->entries, view->entry_count, sizeof(view->entries[0]), compare_entries);
+	for (size_t i = 0; i < view->entry_count; i++) {
+		const struct status_entry *entry = &view->entries[i];
 
 		/*
 		 * Count the subjects that hbmon status lists, which omits services without events.
 		 */
 		if (!is_service(entry) || entry->subject != NULL)
-			add_to_totals(&v->totals, entry);
-		if (is_service(entry) && v->service_count++ == 0)
-			v->services = entry; /* the first service; the others follow it */
-		if (!is_service(entry) && is_selected(v, entry->labels.group))
-			add_to_group(v, entry, &group_cap);
+			add_to_totals(&view->totals, entry);
+		if (is_service(entry) && view->service_count++ == 0)
+			view->services = entry; /* the first service; the others follow it */
+		if (!is_service(entry) && is_selected(view, entry->labels.group))
+			add_to_group(view, entry, &group_cap);
 	}
-	if (v->group_count > 0)
-		qsort(v->groups, v->group_count, sizeof(v->groups[0]), compare_groups);
+	if (view->group_count > 0)
+		qsort(view->groups, view->group_count, sizeof(view->groups[0]), compare_groups);
 }
 
 void status_view_release(struct status_view *v)
@@ -302,14 +302,14 @@ static void add_names(const struct status_view *v, enum health health, struct bu
 		buf_addf(out, " and %zu more", v->totals.counts[health] - count);
 }
 
-void status_view_add_verdict(const struct status_view *v, struct buf *out)
+void status_view_add_verdict(const struct status_view *view, struct buf *out)
 {
-	bool is_overview = v->query.subject[0] == '\0';
+	bool is_overview = view->query.subject[0] == '\0';
 	/* The most urgent subject, or the one that the query names. It is NULL if there is none. */
-	const struct status_entry *worst = is_overview ? v->totals.worst : v->entries;
+	const struct status_entry *worst = is_overview ? view->totals.worst : view->entries;
 	/* Describe that subject as an incident, so that the wording of alerts can be used. */
-	struct incident incident = { .type = v->query.type,
-				     .name = v->query.subject,
+	struct incident incident = { .type = view->query.type,
+				     .name = view->query.subject,
 				     .state = "not monitored" };
 
 	if (worst != NULL)
@@ -322,14 +322,16 @@ void status_view_add_verdict(const struct status_view *v, struct buf *out)
 		incident.type = SUBJECT_MONITOR;
 	if (is_overview && worst == NULL) {
 		buf_add_str(out, "Nothing is monitored yet");
-	} else if (is_overview && v->totals.level == NAGIOS_OK) {
-		buf_add_str(out, v->totals.counts[HEALTH_UP] == v->totals.count ? "Everything is up"
-										: "No problems");
+	} else if (is_overview && view->totals.level == NAGIOS_OK) {
+		buf_add_str(out, view->totals.counts[HEALTH_UP] == view->totals.count
+					 ? "Everything is up"
+					 : "No problems");
 		return;
-	} else if (is_overview && v->totals.counts[worst->health] > 1) {
-		buf_addf(out, "%zu subjects are %s", v->totals.counts[worst->health],
+	} else if (is_overview && view->totals.counts[worst->health] > 1) {
+		/* Several subjects share the most urgent health. */
+		buf_addf(out, "%zu subjects are %s", view->totals.counts[worst->health],
 			 incident.state);
-		add_names(v, worst->health, out);
+		add_names(view, worst->health, out);
 	} else {
 		status_view_add_clause(&incident, out);
 	}

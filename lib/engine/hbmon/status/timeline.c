@@ -365,7 +365,7 @@ bool timeline_restore(struct timeline *t, struct span line)
 {
 	struct segment segments[TIMELINE_SEGMENTS_MAX];
 	struct span type, name, field;
-	struct history *h;
+	struct history *history;
 	size_t count = 0;
 
 	if (!span_cut(&line, '\t', &type) || !span_cut(&line, '\t', &name))
@@ -377,12 +377,12 @@ bool timeline_restore(struct timeline *t, struct span line)
 	}
 	if (count == 0)
 		return false;
-	h = find_saved(t, type, name);
-	if (h == NULL)
+	history = find_saved(t, type, name);
+	if (history == NULL)
 		return false;
-	h->count = 0; /* discard the previous history */
+	history->count = 0; /* discard the previous history */
 	for (size_t i = 0; i < count; i++)
-		append(t, h, segments[i]);
+		append(t, history, segments[i]);
 	return true;
 }
 
