@@ -58,6 +58,10 @@ static void write_ping_id(struct hmac *monitor_key, struct span name, struct out
 	out_add(out, span_of(id, sizeof(id)));
 }
 
+/*
+ * Derive a sender's key or a ping ID for the name in the operand from the monitor's key, and print
+ * it.
+ */
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct key_config *c = given;

@@ -135,29 +135,31 @@ static enum streak_result streak_result_of(const struct probe_result *r)
 }
 
 /* Report the result of a check, and schedule the next check unless --once is given. */
-static void on_done(void *arg, const struct probe_result *r)
+static void on_done(void *arg, const struct probe_result *check)
 {
-	struct probe_context *p = arg;
-	uint64_t now_ms = loop_now_ms(p->loop);
-	enum streak_result result = streak_result_of(r);
+	struct probe_context *probe = arg;
+	uint64_t now_ms = loop_now_ms(probe->loop);
+	enum streak_result result = streak_result_of(check);
 
-	if (p->config->is_once) {
-		print_plugin(p, r);
+	if (probe->config->is_once) {
+		print_plugin(probe, check);
 		return;
 	}
-	if (r->outcome != p->last_outcome && result == STREAK_UNKNOWN)
-		log_warning("%s: check is inconclusive: %s", p->shown_target, r->detail.text);
-	if (r->outcome == PROBE_DEGRADED && (r->warnings & ~p->last_warnings) != 0)
-		log_warning("%s: degraded: %s", p->shown_target, r->detail.text);
-	p->last_outcome = r->outcome;
-	p->last_warnings = r->outcome == PROBE_DEGRADED ? r->warnings : 0;
+	/* Warn about an inconclusive check or a degradation only when it is new. */
+	if (check->outcome != probe->last_outcome && result == STREAK_UNKNOWN)
+		log_warning("%s: check is inconclusive: %s", probe->shown_target,
+			    check->detail.text);
+	if (check->outcome == PROBE_DEGRADED && (check->warnings & ~probe->last_warnings) != 0)
+		log_warning("%s: degraded: %s", probe->shown_target, check->detail.text);
+	probe->last_outcome = check->outcome;
+	probe->last_warnings = check->outcome == PROBE_DEGRADED ? check->warnings : 0;
 	/* The state changes after `rise` consecutive successes or `fall` consecutive failures. */
-	if (streak_add(&p->streak, result, p->spec->rise, p->spec->fall))
-		print_change(p, r);
-	p->due_ms += p->spec->interval_ms;
-	if (p->due_ms < now_ms)
-		p->due_ms = now_ms;
-	loop_timer_set(p->timer, p->due_ms);
+	if (streak_add(&probe->streak, result, probe->spec->rise, probe->spec->fall))
+		print_change(probe, check);
+	probe->due_ms += probe->spec->interval_ms;
+	if (probe->due_ms < now_ms)
+		probe->due_ms = now_ms;
+	loop_timer_set(probe->timer, probe->due_ms);
 }
 
 static void start_probe(void *arg)

@@ -327,22 +327,26 @@ static void write_line(const struct report *r, const char *name, enum subject_ty
 }
 
 /*
- * Apply the members' checks to a group. Their exact times are not stored, so each failure counts
- * against the group, except that it was up for at least as long as its best member.
+ * Set the lost_ms of a group, which is the downtime that its members' health checks show beyond
+ * their state changes, and return the group's totals.
+ *
+ * The exact times of the checks are not stored, so each failure of a member counts against the
+ * group. However, the group was up for at least as long as its best member.
  */
 static struct report_totals *correct_group(struct report *r, size_t index, enum subject_type type)
 {
-	struct report_totals *t = &r->groups[index][type].totals;
-	int64_t up_ms = (int64_t)finish(t).up_ms, best_ms = 0;
+	struct report_totals *totals = &r->groups[index][type].totals;
+	int64_t group_up_ms = (int64_t)finish(totals).up_ms, best_member_up_ms = 0;
 
 	for (struct report_entry *entry = r->entries; entry < r->entries + r->keys.count; entry++)
 		if (entry->type == type && selects(r->config->groups.items[index], entry)) {
-			best_ms = (int64_t)num_max((uint64_t)best_ms, finish(&entry->totals).up_ms);
-			t->lost_ms += entry->failed_ms;
+			best_member_up_ms = (int64_t)num_max((uint64_t)best_member_up_ms,
+							     finish(&entry->totals).up_ms);
+			totals->lost_ms += entry->failed_ms;
 		}
-	if (t->lost_ms > up_ms - best_ms)
-		t->lost_ms = up_ms - best_ms;
-	return t;
+	if (totals->lost_ms > group_up_ms - best_member_up_ms)
+		totals->lost_ms = group_up_ms - best_member_up_ms;
+	return totals;
 }
 
 /* Write a line for each type of subject that matches an --aggregate pattern. Return the count. */

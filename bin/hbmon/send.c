@@ -106,20 +106,24 @@ static void end_when_settled(struct send_context *s, uint64_t now_ms)
 	loop_stop(s->sender.loop);
 }
 
+/*
+ * Send a heartbeat unless the command is hung, and schedule the next one. After the command has
+ * exited (end_ms is set), only wait until the monitors know this sender.
+ */
 static void on_beat(void *arg)
 {
 	struct send_context *s = arg;
 	uint64_t now_ms = loop_now_ms(s->sender.loop);
-	uint64_t next = detector_next_beat(s->start_ms, s->config->interval_ms, now_ms);
+	uint64_t next_number = detector_next_beat(s->start_ms, s->config->interval_ms, now_ms);
 
 	if (s->end_ms != 0) {
 		end_when_settled(s, now_ms);
 		return;
 	}
-	s->sender.number = next;
+	s->sender.number = next_number;
 	if (!s->sender.is_hung)
 		send_all(s, HEARTBEAT_BEAT);
-	loop_timer_set(s->timer, s->start_ms + next * s->config->interval_ms);
+	loop_timer_set(s->timer, s->start_ms + next_number * s->config->interval_ms);
 }
 
 /* --- The command. */
@@ -351,6 +355,10 @@ static enum exit_code init_context(const struct send_config *c, struct send_cont
 	return open_process(s, c->pid);
 }
 
+/*
+ * Send heartbeats, and return the exit status of the command, if there is one. The first operand
+ * lists the monitors, and any others are the command.
+ */
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	struct send_context *s = mem_zalloc(1, sizeof(*s));

@@ -114,11 +114,11 @@ static void wait_for_propagation(const struct set_config *c)
 }
 
 /*
- * Send a request and print the affected names. wanted describes the state that the request
- * requires, for the error message if nothing matches; hint accompanies that message.
+ * Send a request and print the affected names. required_state and hint are for the error message if
+ * the name matches nothing.
  */
 static enum exit_code send_request(const struct set_config *c, const char *request,
-				   const char *name, const char *wanted, const char *hint,
+				   const char *name, const char *required_state, const char *hint,
 				   struct out *out)
 {
 	struct buf text = BUF_INIT(ANSWER_BYTES);
@@ -137,8 +137,9 @@ static enum exit_code send_request(const struct set_config *c, const char *reque
 	r = control_ask(&c->monitor, request, &text, &err);
 	code = r < 0 ? control_exit(r) : EXIT_YES;
 	if (code == EXIT_NO_INPUT)
-		log_error_hint(LOG_TEXT("%s: no sender or job of that name is %s", name, wanted),
-			       "%s", hint);
+		log_error_hint(
+			LOG_TEXT("%s: no sender or job of that name is %s", name, required_state),
+			"%s", hint);
 	else if (r < 0)
 		log_error_cause(&err, "%s", control_target_name(&c->monitor));
 	else if (text.size == 1) /* only the final empty line, and no names */
@@ -196,10 +197,13 @@ static enum exit_code run_set(const void *given, struct opt_operands operands, s
 	return code;
 }
 
-/* Send one request per name, and return the worst exit status. */
-static enum exit_code send_requests(const struct set_config *c, const char *word,
-				    const char *wanted, const char *hint, struct opt_operands names,
-				    struct out *out)
+/*
+ * Send the request "VERB<tab>NAME" for each name, and return the worst exit status. required_state
+ * and hint are for the error message if a name matches nothing.
+ */
+static enum exit_code send_requests(const struct set_config *c, const char *verb,
+				    const char *required_state, const char *hint,
+				    struct opt_operands names, struct out *out)
 {
 	struct buf request = BUF_INIT(REQUEST_BYTES);
 	enum exit_code code = EXIT_YES;
@@ -209,8 +213,8 @@ static enum exit_code send_requests(const struct set_config *c, const char *word
 		enum exit_code result;
 
 		buf_reset(&request);
-		buf_addf(&request, "%s\t%s", word, names.items[i]);
-		result = send_request(c, request.data, names.items[i], wanted, hint, out);
+		buf_addf(&request, "%s\t%s", verb, names.items[i]);
+		result = send_request(c, request.data, names.items[i], required_state, hint, out);
 		has_changed = has_changed || result == EXIT_YES;
 		code = exit_worse(code, result);
 	}

@@ -181,35 +181,35 @@ static size_t table_height(const struct winsize *size)
 static void draw(const struct top *t, struct top_row *rows, size_t count, struct buf *out)
 {
 	struct winsize size = { .ws_row = 0 };
-	size_t counts[HEALTH_COUNT] = { 0 }, shown;
+	size_t health_counts[HEALTH_COUNT] = { 0 }, shown_count;
 	int widths[COLUMNS] = { 0 }, line_width;
 	char time[CLOCK_TEXT_BYTES];
 
 	(void)ioctl(t->terminal, TIOCGWINSZ, &size); /* on failure, the size stays 0 */
-	shown = table_height(&size);
-	shown = shown < count ? shown : count;
+	shown_count = table_height(&size);
+	shown_count = shown_count < count ? shown_count : count;
 	line_width = (size.ws_col == 0 ? DEFAULT_COLUMNS : size.ws_col) - 1;
 	if (count > 0)
 		qsort(rows, count, sizeof(rows[0]), compare);
 	for (size_t i = 0; i < count; i++)
-		counts[rows[i].health]++;
+		health_counts[rows[i].health]++;
 	buf_add_str(out, CURSOR_HOME);
 	for (size_t i = 0; i < HEALTH_COUNT; i++)
-		if (counts[i] > 0)
-			buf_addf(out, "%s%zu %s" RESET_STYLE "  ", colours[i], counts[i],
+		if (health_counts[i] > 0)
+			buf_addf(out, "%s%zu %s" RESET_STYLE "  ", colours[i], health_counts[i],
 				 health_names[i]);
 	buf_addf(out, "%s  %.8s UTC" ERASE_REST_OF_LINE "\n",
 		 control_target_name(&t->config->monitor),
 		 clock_text(clock_wall_ms(), time) + DATE_BYTES);
 	widen_columns(widths, NULL); /* NULL is the header */
-	for (size_t i = 0; i < shown; i++)
+	for (size_t i = 0; i < shown_count; i++)
 		widen_columns(widths, &rows[i]);
 	add_row(out, NULL, widths, line_width);
-	for (size_t i = 0; i < shown; i++)
+	for (size_t i = 0; i < shown_count; i++)
 		add_row(out, &rows[i], widths, line_width);
 	buf_add_str(out, ERASE_REST_OF_SCREEN);
-	if (count > shown)
-		buf_addf(out, "and %zu more", count - shown);
+	if (count > shown_count)
+		buf_addf(out, "and %zu more", count - shown_count);
 }
 
 /* Write to the terminal, and quit if it is gone. */

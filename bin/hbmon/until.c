@@ -39,6 +39,7 @@ static const char *find_mistake(const char *shell_text, struct opt_operands oper
 	return shell_text == NULL && shell_is_blank(command) ? "the command is empty" : NULL;
 }
 
+/* Reject the usual mistakes in a command line, and then repeat the command until it succeeds. */
 static enum exit_code run(const void *config, struct opt_operands operands, struct out *out)
 {
 	struct until_options c = *(const struct until_options *)config;
