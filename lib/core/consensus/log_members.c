@@ -19,7 +19,10 @@ void log_members_append(struct log_members *m, const struct core_entry *entry)
 	    !core_members_decode(entry->blob->data, entry->blob->size, &next))
 		return;
 	if (entry->index < m->index) {
-		/* A repaired entry. A later one is in effect, but this may be its predecessor. */
+		/*
+		 * This old entry was just repaired. A later configuration stays in effect (m->now),
+		 * but this one may be its predecessor (m->before).
+		 */
 		if (entry->index > m->before_index) {
 			m->before = next;
 			m->before_index = entry->index;

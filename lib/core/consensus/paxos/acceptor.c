@@ -61,7 +61,7 @@ void paxos_on_accept(struct paxos *paxos, struct paxos_peer *from, const struct 
 	assert(paxos->role == PAXOS_FOLLOWER);
 	/* Responses echo the leader's flow control number and its round for confirming reads. */
 	from->number = m->number;
-	/* Send a heartbeat response if the leader demands one (is_last), or the round is new. */
+	/* In an ACCEPT, is_last demands a heartbeat response. So does a new round of reads. */
 	if (m->is_last || m->round != from->round)
 		from->owes_answer = true;
 	from->round = m->round;
@@ -80,7 +80,7 @@ void paxos_on_accept(struct paxos *paxos, struct paxos_peer *from, const struct 
 		return; /* a heartbeat */
 	for (uint32_t i = 0; i < m->count; i++)
 		accept_entry(paxos, &entries[i]);
-	learn(paxos, m->chosen);
+	learn(paxos, m->chosen); /* again, because the new slots may have filled a hole */
 	/*
 	 * The response reports one run of accepted slots, from->first to from->last. Extend the run
 	 * that waits to be reported if these slots continue it, or else start a new run. The slots

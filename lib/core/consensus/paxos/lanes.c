@@ -141,14 +141,15 @@ static bool may_send_missed(const struct paxos *paxos, const struct paxos_peer *
 
 /*
  * Return whether new proposals, up to last, may overtake the slots that a member has missed. The
- * member cannot know that the values after its gap are chosen, so its next promise may carry them.
+ * member cannot know that the values after its gap are chosen, so its next promise may carry them
+ * all. Their total size must therefore stay below the limit on unchosen values.
  */
 static bool may_overtake(const struct paxos *paxos, const struct paxos_peer *p, uint64_t last)
 {
 	uint64_t bytes = 0;
 
 	if (paxos->config.unchosen_bytes_max == 0)
-		return true;
+		return true; /* there is no limit */
 	for (uint64_t i = p->match + 1; i <= last; i++) {
 		const struct paxos_slot *slot = paxos_slot(paxos, i);
 

@@ -31,6 +31,7 @@ void raft_miss_leader(struct raft *r)
 
 	assert(r->leader != 0);
 	assert(r->role == RAFT_FOLLOWER);
+	/* Count the voters with a lower ID, except for the lost leader. */
 	for (uint32_t i = 0; i < r->members.now.count; i++)
 		earlier_voters += r->members.now.all[i].id < r->config.self &&
 				  r->members.now.all[i].id != r->leader &&
@@ -101,7 +102,7 @@ static void become_candidate(struct raft *r)
 	r->owes_role = true;
 	ask_for_votes(r);
 	if (raft_has_quorum(r, has_ballot, BALLOT_YES))
-		raft_lead(r);
+		raft_lead(r); /* a sole voter wins without any reply */
 }
 
 /*

@@ -210,11 +210,16 @@ static uint64_t next_after_refusal(const struct log *log, const struct raft_mess
 	uint64_t refused = m->commit + 1; /* the first index of the rejected append */
 
 	assert(!m->is_ok);
-	/* Follow the hint if it makes progress, or if the rejected position has the hinted term. */
+	/*
+	 * In a rejection, m->commit is the index that preceded the append. Follow the hint if it
+	 * moves backward, or if this log has the hinted term at that index.
+	 */
 	if (next < refused || (log_epoch(log, m->commit, &epoch) && epoch == m->epoch))
 		return next > log->last + 1 ? log->last + 1 : next;
+	/* If the oldest retained entry was rejected, only a snapshot helps, if there is one. */
 	if (refused <= log->base_index + 1)
 		return log->base_index == 0 ? 1 : log->base_index;
+	/* Back up by one batch, but not past the oldest retained entry. */
 	if (refused - log->base_index - 1 <= CORE_BATCH_ENTRIES_MAX)
 		return log->base_index + 1;
 	return refused - CORE_BATCH_ENTRIES_MAX;
@@ -258,8 +263,8 @@ void raft_on_append_reply(struct raft *r, struct raft_peer *from, const struct r
 			return; /* the reply acknowledges entries that were never sent */
 		if (core_progress_matched(p, m->index)) {
 			/*
-			 * This follower lagged behind the commit index and has now been sent all
-			 * entries, so tell it the commit index.
+			 * The match has advanced. If this follower lagged behind the commit index
+			 * and has now been sent all entries, tell it the commit index.
 			 */
 			if (old_match < r->commit && p->next > r->log.last)
 				from->owes_heartbeat = true;

@@ -81,12 +81,14 @@ static void receive(struct raft *r, struct raft_peer *from, const struct raft_me
 
 	assert(from->is_up);
 	assert(from->id == m->from);
-	if (m->type == RAFT_WANT || m->type == RAFT_BODIES) {
-		if (m->type == RAFT_WANT)
-			raft_on_want(r, from, m);
-		else
-			raft_on_bodies(r, m, event);
-		return; /* the repair of lost bodies does not depend on terms */
+	/* These two messages repair entries that were corrupt on disk, regardless of terms. */
+	if (m->type == RAFT_WANT) {
+		raft_on_want(r, from, m);
+		return;
+	}
+	if (m->type == RAFT_BODIES) {
+		raft_on_bodies(r, m, event);
+		return;
 	}
 	if (m->term > r->term && !is_term_tentative)
 		raft_follow(r, m->term, is_from_leader ? from->id : RAFT_NO_LEADER);
@@ -128,7 +130,7 @@ static void receive(struct raft *r, struct raft_peer *from, const struct raft_me
 		raft_on_heartbeat_reply(r, from, m);
 		break;
 	case RAFT_TIMEOUT_NOW:
-		raft_campaign(r, true); /* the leader transfers its leadership to this member */
+		raft_campaign(r, /* is_transfer */ true); /* the leader hands over to this member */
 		break;
 	case RAFT_WANT:
 	case RAFT_BODIES:

@@ -98,9 +98,7 @@ static void put_entries(const struct raft *r, struct raft_message *m,
 	}
 }
 
-/*
- * Send an append that starts at the peer's next index. before_epoch is the previous entry's term.
- */
+/* Send an append from the peer's next index on. before_epoch is the previous entry's term. */
 static bool send_append(struct raft *r, struct core_out *out, struct raft_peer *p,
 			const struct core_entry *entries, uint32_t count, uint64_t before_epoch)
 {
@@ -189,10 +187,7 @@ static void emit_entries(struct raft *r, struct core_out *out, struct raft_peer 
 		uint32_t count;
 
 		if (progress->wants_snapshot && progress->next > r->snapshot_index) {
-			/*
-			 * The follower needs a snapshot, but the latest is too old. Wait for a new
-			 * one.
-			 */
+			/* The latest snapshot is too old for the follower. Wait for a new one. */
 			out->wants_snapshot = true;
 			core_progress_wait(progress);
 			return;
@@ -203,9 +198,7 @@ static void emit_entries(struct raft *r, struct core_out *out, struct raft_peer 
 				core_progress_snapshot(progress);
 			return;
 		}
-		/*
-		 * Read from disk if the previous entry's term or the next entry has left the ring.
-		 */
+		/* Read from disk if the next entry or its predecessor has left the ring. */
 		if (!log_epoch(&r->log, progress->next - 1, &before_epoch) ||
 		    (progress->next < r->log.first && progress->next <= r->log.last)) {
 			emit_load(r, out, p);
@@ -280,6 +273,7 @@ static void emit_repair(struct raft *r, struct core_out *out, struct raft_peer *
 	assert(!r->owes_state);
 	if (p->bodies_from != 0)
 		emit_bodies(r, out, p);
+	/* If the latest snapshot is too old for the peer, ask the host once for a new one. */
 	out->wants_snapshot |= p->needs_newer_snapshot;
 	p->needs_newer_snapshot = false;
 	if (p->owes_snapshot && effects_send_snapshot(out, p->id, p->session)) {
@@ -293,8 +287,8 @@ static void emit_repair(struct raft *r, struct core_out *out, struct raft_peer *
 
 		if (!log_epoch(&r->log, m.index, &m.epoch)) {
 			/*
-			 * The entry is no longer in memory. Ask for a snapshot that reaches
-			 * log.lost, the last damaged entry for which that is so.
+			 * The entry has left memory, so only a snapshot can replace it. That must
+			 * reach log.lost, the last damaged entry that has left memory.
 			 */
 			m.needs_snapshot = true;
 			m.index = r->log.lost;

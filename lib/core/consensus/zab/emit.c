@@ -87,6 +87,7 @@ static void emit_host_effects(struct zab *z, struct core_out *out)
 		z->emitted_leader = leader;
 		z->emitted_epoch = z->promised;
 	}
+	/* Both the install of a snapshot and a trim of the log wait for all records so far. */
 	snapshots_emit(&z->snapshots, out, z->seq, z->seq);
 	if (z->commit <= z->commit_emitted)
 		return;
@@ -182,6 +183,27 @@ static void emit_load(struct core_out *out, struct zab_peer *p, uint64_t first)
 		out->effects[out->count - 1].count = 1;
 }
 
+/* Resume the search for the point where the logs match, which has waited for a disk read. */
+static void resume_matching(struct zab *z, struct zab_peer *p)
+{
+	zab_match_from(z, p, p->load_index); /* sets load_index if it still lacks an entry */
+	if (p->load_index != 0 && z->loaded_count == 0)
+		zab_mark_behind(p, p->load_index); /* not on disk either */
+}
+
+/* Send a follower the entries that were read from disk, if they are still the next it lacks. */
+static void send_loaded(struct zab *z, struct core_out *out, struct zab_peer *p)
+{
+	if (z->loaded_count == 0) {
+		/* They are gone from disk. Use a snapshot, unless the next entry is in memory. */
+		if (p->progress.next < z->log.first)
+			zab_mark_behind(p, p->progress.next - 1);
+		return;
+	}
+	if (z->loaded[0].index == p->progress.next && core_progress_may_send(&p->progress))
+		(void)send_entries(z, out, p, z->loaded, z->loaded_count);
+}
+
 /*
  * Use the entries that the host has read from disk for a follower (CORE_LOADED). This cannot wait,
  * because their payloads expire with this step.
@@ -194,27 +216,10 @@ static void use_loaded(struct zab *z, struct core_out *out)
 	assert(z->loaded_count <= CORE_BATCH_ENTRIES_MAX);
 	if (p != NULL) {
 		p->progress.is_load_out = false;
-		if (p->phase == ZAB_MATCHING && p->load_index != 0) {
-			/*
-			 * The search for the point where the logs match has waited for the entry at
-			 * load_index. zab_match_from resumes it, and sets load_index again if it
-			 * still needs an entry from disk.
-			 */
-			zab_match_from(z, p, p->load_index);
-			if (p->load_index != 0 && z->loaded_count == 0)
-				zab_mark_behind(p, p->load_index); /* not on disk either */
-		} else if (p->phase == ZAB_STREAMING && z->loaded_count == 0) {
-			/*
-			 * The entries are gone from disk, so the follower needs a snapshot, unless
-			 * it has meanwhile advanced to entries that are in memory.
-			 */
-			if (p->progress.next < z->log.first)
-				zab_mark_behind(p, p->progress.next - 1);
-		} else if (p->phase == ZAB_STREAMING && z->loaded[0].index == p->progress.next &&
-			   core_progress_may_send(&p->progress)) {
-			/* These are still the next entries that the follower lacks. */
-			(void)send_entries(z, out, p, z->loaded, z->loaded_count);
-		}
+		if (p->phase == ZAB_MATCHING && p->load_index != 0)
+			resume_matching(z, p);
+		else if (p->phase == ZAB_STREAMING)
+			send_loaded(z, out, p);
 	}
 	z->loaded_for = 0;
 }

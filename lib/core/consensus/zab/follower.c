@@ -189,9 +189,7 @@ static void on_entries(struct zab *z, const struct zab_message *m, const struct 
 					     .index = m->head.index + m->count });
 }
 
-/*
- * Adopt the leader's commit index. This history is now a prefix of the leader's, so that is safe.
- */
+/* Adopt the leader's commit index. That is safe, as this history is a prefix of the leader's. */
 static void on_commit(struct zab *z, uint64_t commit)
 {
 	assert(z->role == ZAB_FOLLOWING);

@@ -230,15 +230,13 @@ void zab_match_from(struct zab *z, struct zab_peer *p, uint64_t position)
 			break;
 	}
 	if (p->is_end && position == p->end.index && epoch == p->end.epoch) {
-		/*
-		 * The follower's history ends here, and so is a prefix of this one. Send the rest.
-		 */
+		/* The follower's history ends here, so is a prefix of this one. Send the rest. */
 		p->phase = ZAB_STREAMING;
 		core_progress_reset(&p->progress, position + 1, 0, z->config.inflight_max);
 		(void)core_progress_matched(&p->progress, position);
 		zab_advance_commit(z);
 		if (!p->is_uptodate)
-			send_commit(z, p);
+			send_commit(z, p); /* UPTODATE, if the follower already has NEWLEADER */
 		return;
 	}
 	/* Ask the follower to truncate after this position, or to report an earlier one. */
@@ -285,9 +283,7 @@ static uint64_t quorum_match(struct zab *z)
 		const struct zab_peer *peer = zab_peer(z, z->members.now.all[i].id);
 
 		assert(peer != NULL || z->members.now.all[i].id == z->config.self);
-		/*
-		 * This member has no peer entry. A follower counts only once its history matches.
-		 */
+		/* A NULL peer is this member. A follower counts only once its history matches. */
 		if (peer == NULL)
 			matches[i] = z->log.durable;
 		else if (peer->phase == ZAB_STREAMING)
@@ -327,12 +323,13 @@ static void on_ack(struct zab *z, struct zab_peer *from, const struct zab_head *
 {
 	assert(z->role >= ZAB_PROMISE);
 	assert(head->type == ZAB_ACK);
-	if (from->phase != ZAB_STREAMING || head->index > z->log.last ||
-	    !core_progress_matched(&from->progress, head->index))
-		return;
+	if (from->phase != ZAB_STREAMING || head->index > z->log.last)
+		return; /* it cannot answer entries that this leader has sent */
+	if (!core_progress_matched(&from->progress, head->index))
+		return; /* it acknowledges nothing new */
 	zab_advance_commit(z);
 	if (!from->is_uptodate)
-		send_commit(z, from);
+		send_commit(z, from); /* UPTODATE, if the follower now has NEWLEADER */
 	if (z->role == ZAB_BROADCAST && z->transfer_to == from->id && head->index == z->log.last)
 		zab_leave(z, from->id);
 }
