@@ -117,10 +117,10 @@ static void count_votes(struct replica_hash_check *check)
 		return;
 	}
 	/* Clear any alarm for this member, and raise one for each member that differs. */
-	set_corrupt_alarm(check, check->node->config.self, false);
+	set_corrupt_alarm(check, check->node->config.self, /* is_corrupt */ false);
 	for (uint32_t i = 1; i < vote->count; i++)
 		if (vote->votes[i].hash != majority_hash)
-			set_corrupt_alarm(check, vote->votes[i].member, true);
+			set_corrupt_alarm(check, vote->votes[i].member, /* is_corrupt */ true);
 }
 
 void replica_hash_check_poll(struct replica_hash_check *check)
@@ -153,7 +153,7 @@ void replica_hash_check_on_hash(struct replica_hash_check *check, uint64_t peer,
 	if (wire_done(&w) < 0 || !replica_hash_history_find(check->hashes, index, &own))
 		return; /* malformed, or this member has no hash for that index */
 	if (is_request)
-		send_hash(check, peer, session, index, own, false);
+		send_hash(check, peer, session, index, own, /* is_request */ false);
 	/* A difference starts a vote, unless one is in progress (vote.index is nonzero). */
 	if (own != hash && check->vote.index == 0)
 		start_vote(check, index, own);
@@ -180,6 +180,7 @@ void replica_hash_check_expire(struct replica_hash_check *check)
 
 	if (vote->index == 0 || loop_now_ms(check->node->config.loop) < vote->end_ms)
 		return;
+	/* The vote's time is up. See whether any connected voter has yet to respond. */
 	for (uint32_t i = 0; i < check->node->members.count; i++)
 		have_all_answered =
 			have_all_answered && !is_awaited(check, &check->node->members.all[i]);

@@ -54,8 +54,9 @@ static bool must_announce_self(const struct replica_membership *membership,
 	const struct cluster_member *self =
 		find_self(membership, &membership->node->config.members);
 
-	if (self == NULL || find_self(membership, &membership->node->members) == NULL ||
-	    !membership->has_joined || membership->is_removed)
+	if (self == NULL || find_self(membership, &membership->node->members) == NULL)
+		return false; /* the local settings or the cluster do not list this member */
+	if (!membership->has_joined || membership->is_removed)
 		return false;
 	*out = (struct cluster_change){ .type = CLUSTER_INTRODUCE, .member = *self };
 	return !cluster_members_have(&membership->node->members, out);
@@ -108,12 +109,13 @@ void replica_membership_reload(struct replica_membership *membership)
 
 	if (cluster_members_decode(&members, buf_span(&membership->node->state.config)) < 0)
 		return; /* no configuration has been applied yet */
+	/* A list without this member means a removal only if the member had joined before. */
 	if (find_self(membership, &members) != NULL)
 		membership->has_joined = true;
 	else if (membership->has_joined)
 		membership->is_removed = true;
 	else
-		return; /* predates this member's addition; keep the newer list */
+		return; /* the list is older than this member's addition, so keep the current one */
 	membership->node->members = members;
 	membership->must_announce = must_announce_self(membership, &change);
 	membership->node->next_check_ms = 0; /* a pending change may be complete */
@@ -301,8 +303,12 @@ static void retry_change(struct replica_membership *membership, struct replica_p
 		return;
 	}
 	refusal = compute_members(membership, &c->what, &next);
+	/*
+	 * Too few voters are reachable. If the change was already sent to the leader, it may still
+	 * be committed when they return, so keep waiting instead of reporting a refusal.
+	 */
 	if (refusal == CLUSTER_TOO_FEW && c->was_forwarded)
-		return; /* the change may still be committed when the missing members return */
+		return;
 	if (refusal != CLUSTER_OK) {
 		complete_change(c, REPLICA_REFUSED);
 		return;
@@ -361,9 +367,10 @@ static void caught_up(void *arg, enum replica_result result, const struct kv_rep
 
 	(void)reply;
 	membership->is_catching_up = false;
-	if (result != REPLICA_DONE || membership->node->has_failed || c->done != NULL ||
-	    !must_announce_self(membership, &what))
+	if (result != REPLICA_DONE || membership->node->has_failed)
 		return;
+	if (c->done != NULL || !must_announce_self(membership, &what))
+		return; /* an announcement is already pending, or is no longer needed */
 	c->done = replica_ignore_result;
 	start_change(membership, c, &what, OWN_TIMEOUT_MS);
 }

@@ -79,7 +79,8 @@ void replica_reads_add_lease(struct replica_reads *reads, uint64_t lease, uint64
 	uint8_t id[sizeof(lease)];
 	struct wire_writer w = wire_writer(id, sizeof(id));
 
-	if (reads->queued.count == 0) /* earlier reads may have failed before they had a round */
+	/* queued_leases lists the leases of the queued reads. Clear it if those have all failed. */
+	if (reads->queued.count == 0)
 		buf_reset(&reads->queued_leases);
 	wire_put_u64(&w, lease);
 	buf_add(&reads->queued_leases, span_of(id, sizeof(id)));
@@ -118,12 +119,13 @@ void replica_reads_submit(struct replica_reads *reads)
 	struct replica_round **end = &reads->rounds;
 	uint32_t in_flight = 0;
 
-	/* This member counts as caught up once its first read has completed. */
+	/* This member counts as caught up once a read has completed, so start one if necessary. */
 	if (!reads->has_caught_up && reads->node->leader != 0 && !replica_reads_are_pending(reads))
 		replica_reads_add(reads, FIRST_READ_MS, replica_ignore_result, NULL);
 	/* Find the end of the list, and count the rounds that still wait for their index. */
 	for (; *end != NULL; end = &(*end)->next)
 		in_flight += (*end)->has_index ? 0 : 1;
+	/* Move the queued reads into a new round, at the end of the list. */
 	if (reads->queued.count > 0 && in_flight < ROUNDS_IN_FLIGHT) {
 		struct replica_round *round = mem_zalloc(1, sizeof(*round));
 
@@ -279,7 +281,7 @@ void replica_reads_complete(struct replica_reads *reads)
 }
 
 /* Return whether a round may be waiting for a disk that hangs. */
-static bool is_held_up(const struct replica_reads *reads, const struct replica_round *round)
+static bool may_wait_for_disk(const struct replica_reads *reads, const struct replica_round *round)
 {
 	return reads->has_caught_up && replica_node_is_held_up(reads->node, REPLICA_DISK_LATE) &&
 	       (round->has_index || reads->node->leader == 0);
@@ -304,7 +306,7 @@ void replica_reads_expire(struct replica_reads *reads)
 	while (*at != NULL) {
 		struct replica_round *round = *at;
 
-		if (is_held_up(reads, round))
+		if (may_wait_for_disk(reads, round))
 			fail_repeatable_reads(round);
 		replica_waiters_expire(&round->waiters, now_ms, REPLICA_NO_LEADER);
 		if (round->waiters.pending > 0) {
