@@ -59,8 +59,11 @@ int mirrored_file_load(const char *dir, const char *name, struct buf *out, struc
 
 		if (has_first || has_second)
 			buf_add(out, has_first ? first : second);
-		r = has_first && has_second ? 0 : 1; /* 1: one copy is corrupt */
-		if (!has_first && !has_second)
+		if (has_first && has_second)
+			r = 0;
+		else if (has_first || has_second)
+			r = 1; /* success, but one copy is corrupt */
+		else
 			r = err_set(err, -EBADMSG, "the file is corrupt");
 	}
 	if (r < 0)

@@ -130,7 +130,7 @@ int replacement_lock(struct replacement *replacement, const char *path, uint64_t
 		return err_set_errno(err, r);
 	replacement->floor = mark.floor; /* a number that must outlive the old file */
 	replacement->is_begun = replacement_is_pending(&mark);
-	replacement->is_built = mark.identity == RENAMING;
+	replacement->is_built = mark.identity == RENAMING; /* the new files are complete */
 	replacement->new_path = shared_file_sibling_path(path, "-repair");
 	return 0;
 }
@@ -156,6 +156,7 @@ static void remove_new_files(const struct replacement *replacement)
 int replacement_begin(struct replacement *replacement, struct err *err)
 {
 	char *marker = shared_file_sibling_path(replacement->path, "-made");
+	/* The new file gets the permissions of the old one, or of the marker if that is missing. */
 	const char *model = file_exists(replacement->path, NULL) != 0 ? replacement->path : marker;
 	int r = save_mark(replacement, (struct commit_mark){ .identity = BUILDING });
 
@@ -194,7 +195,10 @@ static int move_files(const struct replacement *replacement, const char *from, c
 	return r < 0 ? r : file_sync_parent(replacement->new_path);
 }
 
-/* The time in the name is that of the new file, so that a later attempt uses the same name. */
+/*
+ * Rename the old files to PATH-damaged-TIME. The time is that of the new file, so that a later
+ * attempt uses the same name.
+ */
 static int set_aside(const struct replacement *replacement, struct timespec time)
 {
 	char suffix[SUFFIX_BYTES], *aside;
@@ -230,7 +234,7 @@ int replacement_finish(struct replacement *replacement, struct err *err)
 	    r = file_sync_parent(replacement->new_path);
 	struct commit_mark new_mark = { .is_set = false };
 
-	/* The new file's mark will become the store's mark. */
+	/* Read the new database's own mark, if it has one. That will become the store's mark. */
 	if (r == 0 && !file_is_absent(new_marker_fd))
 		r = new_marker_fd < 0 ? new_marker_fd
 				      : commit_mark_read_or_unset(new_marker_fd, &new_mark, NULL);

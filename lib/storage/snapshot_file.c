@@ -192,9 +192,11 @@ int snapshot_read(struct snapshot_reader *s, struct buf *out)
 	    fd_read_at(s->fd, room, packed_size, s->offset + HEAD_BYTES) != packed_size)
 		return -EBADMSG;
 	buf_commit(&s->packed, packed_size);
+	/* The checksum covers the rest of the header, and then the compressed data. */
 	if (sum != crc32c(crc32c(0, span_of(head + SUM_BYTES, HEAD_BYTES - SUM_BYTES)),
-			  buf_span(&s->packed)) ||
-	    gz_decompress(buf_span(&s->packed), size, out) < 0)
+			  buf_span(&s->packed)))
+		return -EBADMSG;
+	if (gz_decompress(buf_span(&s->packed), size, out) < 0)
 		return -EBADMSG;
 	s->index = index;
 	s->number++;

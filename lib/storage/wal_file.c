@@ -159,7 +159,10 @@ static int keep_new(const char *path, int fd, int r)
 	return r;
 }
 
-/* Create a segment file synchronously. Return its descriptor or a negative errno. */
+/*
+ * Create a segment file: filled with zeros and synced if is_zeroed, and otherwise sparse. Return
+ * its descriptor or a negative errno.
+ */
 static int make_file(const char *path, uint32_t size, bool is_zeroed)
 {
 	int fd = open_new(path), r = fd;
@@ -219,6 +222,7 @@ static uint32_t zeros_due(const struct wal *w)
 
 	if (w->spare == SPARE_READY || w->spare == SPARE_FAILED || used < last->size / 8)
 		return 0;
+	/* Start when the segment is 1/8 full, and finish at 5/8. Round up to a whole step. */
 	due = w->spare_size * (used - last->size / 8) / (last->size / 2);
 	due += KNOB(ZEROS_BYTES) - due % KNOB(ZEROS_BYTES);
 	return due < w->spare_size ? (uint32_t)due : w->spare_size;
@@ -269,7 +273,8 @@ void wal_maintenance_run(struct wal_maintenance *m)
 	/* Delete first, because the next segment may need the space. */
 	m->trimmed_from = wal_segments_remove(m->wal, m->trimmed_from, m->trimmed_to);
 	if (m->path == NULL)
-		return;
+		return; /* there is nothing to zero */
+	/* Zero one part of the spare file. The first part creates it, and the last one syncs it. */
 	if (m->from == 0)
 		m->fd = open_new(m->path);
 	r = m->fd < 0 ? m->fd : write_zeros(m->fd, m->from, m->to);
@@ -283,9 +288,9 @@ void wal_maintenance_end(struct wal *w, const struct wal_maintenance *m)
 	assert(w->is_maintenance_running);
 	w->is_maintenance_running = false;
 	if (m->trimmed_to != 0)
-		w->trimmed_from = m->trimmed_from;
+		w->trimmed_from = m->trimmed_from; /* the first segment that was not deleted */
 	if (m->path == NULL)
-		return;
+		return; /* this run has not worked on the spare file */
 	w->spare_fd = m->fd;
 	w->spare_zeroed_bytes = m->to;
 	if (m->fd < 0)

@@ -26,7 +26,7 @@ void wal_repair_copy(struct wal_replay *replay, uint32_t from, uint32_t to, uint
 	if (memcmp(replay->bytes + from, replay->bytes + to, size) == 0)
 		return;
 	/* Count the damage only in a durable record. In a later one, it is an unfinished write. */
-	replay->report->repaired_copies += replay->number <= replay->w->durable;
+	replay->report->repaired_copies += replay->number <= replay->w->durable ? 1 : 0;
 	memcpy(replay->bytes + to, replay->bytes + from, size);
 	if (replay->config->is_read_only)
 		return;
