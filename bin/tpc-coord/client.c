@@ -183,9 +183,7 @@ static enum exit_code run_step(const struct client_config *c, const struct txn_r
 
 	step.directory = span_str(getcwd(directory, sizeof(directory)) == NULL ? "" : directory);
 	code = send_request(c, &step, &bytes, &reply);
-	/*
-	 * The request has succeeded only if the transaction is still open. If not, print no rows.
-	 */
+	/* The step has succeeded only if the transaction is still open. If not, print no rows. */
 	printer.out = reply.outcome == TRANSACTION_OPEN ? out : NULL;
 	if (code == EXIT_YES && !print_reports(&printer, &reply))
 		code = EXIT_IO;
@@ -324,7 +322,7 @@ static enum exit_code exec(const void *given, struct opt_operands operands, stru
 	return code;
 }
 
-/* Ask the server to commit or abort a transaction, and report the outcome. */
+/* Ask the server to commit or abort a transaction, as `kind` says, and report the outcome. */
 static enum exit_code end(const struct client_config *c, const char *gid,
 			  enum txn_request_kind kind, struct out *out)
 {

@@ -52,32 +52,35 @@ static enum exit_code read_value(struct loader *l, struct txn_parameter *p)
 	return r < 0 ? plan_file_exit_code(r) : EXIT_YES;
 }
 
-static enum exit_code add(struct loader *l, const char *argument, bool is_literal)
+/* Parse a NAME=VALUE argument of -v or --literal, and add the parameter. Errors are logged. */
+static enum exit_code add_parameter(struct loader *loader, const char *argument, bool is_literal)
 {
 	struct span text = span_str(argument);
 	size_t equals_at = span_find(text, '=');
-	struct txn_parameter p = { .name = span_of(text.data, equals_at),
-				   .value = span_from(text, equals_at + 1) };
+	struct txn_parameter parameter = { .name = span_of(text.data, equals_at),
+					   .value = span_from(text, equals_at + 1) };
 	enum exit_code code = EXIT_YES;
 
-	if (equals_at == text.len || !txn_parameter_name_is_valid(p.name)) {
+	if (equals_at == text.len || !txn_parameter_name_is_valid(parameter.name)) {
 		log_error("%s: expected NAME=VALUE, where NAME has up to %d letters, digits and "
 			  "underscores and does not start with a digit",
 			  is_literal ? "--literal" : "-v", TXN_PARAMETER_NAME_BYTES);
 		return EXIT_USAGE;
 	}
-	if (txn_parameters_find((struct txn_parameters){ l->items, l->count }, p.name) != NULL) {
-		log_error("parameter %.*s: specified more than once", (int)p.name.len, p.name.data);
+	if (txn_parameters_find((struct txn_parameters){ loader->items, loader->count },
+				parameter.name) != NULL) {
+		log_error("parameter %.*s: specified more than once", (int)parameter.name.len,
+			  parameter.name.data);
 		return EXIT_USAGE;
 	}
-	if (!is_literal && span_starts(p.value, SPAN_LITERAL("@")))
-		code = read_value(l, &p);
+	if (!is_literal && span_starts(parameter.value, SPAN_LITERAL("@")))
+		code = read_value(loader, &parameter);
 	if (code != EXIT_YES)
 		return code;
-	if (p.value.len > l->bytes_left)
-		return report_too_large(p.name);
-	l->bytes_left -= p.value.len;
-	l->items[l->count++] = p;
+	if (parameter.value.len > loader->bytes_left)
+		return report_too_large(parameter.name);
+	loader->bytes_left -= parameter.value.len;
+	loader->items[loader->count++] = parameter;
 	return EXIT_YES;
 }
 
@@ -101,9 +104,9 @@ enum exit_code parameters_load(const struct parameters_options *options, struct 
 		return EXIT_USAGE;
 	}
 	for (size_t i = 0; code == EXIT_YES && i < options->variables.count; i++)
-		code = add(&l, options->variables.items[i], /* is_literal */ false);
+		code = add_parameter(&l, options->variables.items[i], /* is_literal */ false);
 	for (size_t i = 0; code == EXIT_YES && i < options->literals.count; i++)
-		code = add(&l, options->literals.items[i], /* is_literal */ true);
+		code = add_parameter(&l, options->literals.items[i], /* is_literal */ true);
 	if (code != EXIT_YES)
 		return code;
 	qsort(l.items, l.count, sizeof(l.items[0]), compare_names);

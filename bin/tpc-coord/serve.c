@@ -201,7 +201,7 @@ static int reload(void *arg, const void *values, struct err *err)
 		return r;
 	session_reload(s->session, &session);
 	store_health_reload(s->store_health, c->every_ms);
-	if (s->swept_ms != 0)
+	if (s->swept_ms != 0) /* no sweep is running, so reschedule the next one */
 		loop_timer_set(s->next_sweep, s->swept_ms + c->every_ms);
 	return 0;
 }

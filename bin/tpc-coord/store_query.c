@@ -105,7 +105,7 @@ static enum store_result await_end(struct store *store, const struct branch_id *
 			return result;
 		if (txn_description_read(buf_span(&record->description), &d) < 0)
 			return result; /* its deadline is unknown */
-		if (d.takeover_ms <= clock_wall_ms()) {
+		if (d.takeover_ms <= clock_wall_ms()) { /* it is overdue, so propose an abort */
 			struct buf copy = BUF_INIT(TXN_DESCRIPTION_BYTES);
 			struct decision_txn txn = { .coordinator = id->coordinator };
 
@@ -205,18 +205,21 @@ static void deliver(struct delivery *d, const char *id)
 }
 
 /* Finish a decided transaction, and report it. An unfinished rollback gives EXIT_RETRY. */
-static enum exit_code finish_and_report(const struct store_query_decision *q, const char *id,
+static enum exit_code finish_and_report(const struct store_query_decision *decision, const char *id,
 					const struct decision_record *record, struct out *out)
 {
-	struct delivery d = { .decision = q, .out = out, .is_ended = !record->is_unfinished };
+	struct delivery delivery = { .decision = decision,
+				     .out = out,
+				     .is_ended = !record->is_unfinished };
 
 	if (record->is_unfinished)
-		deliver(&d, id);
-	if (!d.is_reported)
-		d.code = store_query_report(span_str(q->gid), record, q->is_json, out);
-	if (!d.is_ended && (d.code == EXIT_NO || d.code == EXIT_DEADLINE))
+		deliver(&delivery, id);
+	if (!delivery.is_reported) /* nothing was delivered, so report what the store has */
+		delivery.code =
+			store_query_report(span_str(decision->gid), record, decision->is_json, out);
+	if (!delivery.is_ended && (delivery.code == EXIT_NO || delivery.code == EXIT_DEADLINE))
 		return EXIT_RETRY;
-	return d.code;
+	return delivery.code;
 }
 
 static bool is_overdue(const struct decision_record *record)
@@ -291,46 +294,48 @@ static void roll_back(const struct store_query_name *q, const struct branch_id *
 }
 
 /*
- * Find the transaction that holds the name q->gid in the store, and read its record. If it has the
- * caller's plan, wait for its end. An abort may release the name, so repeat the lookup after one.
- * On return, name->is_claimed is false if there is nothing to report.
+ * Find the transaction that holds the name query->gid in the store, and read its record. If it has
+ * the caller's plan, wait for its end. On return, name->is_claimed is false if there is nothing to
+ * report.
  */
-static enum store_result find_owner(struct store *store, const struct store_query_name *q,
+static enum store_result find_owner(struct store *store, const struct store_query_name *query,
 				    struct decision_name *name, struct decision_record *record,
 				    struct err *err)
 {
-	uint64_t end_ms = clock_now_ms() + q->timeout_ms;
+	uint64_t end_ms = clock_now_ms() + query->timeout_ms;
 	char previous_holder[BRANCH_ID_BYTES + 1] = ""; /* its ID, in the previous iteration */
 
 	while (true) {
-		enum store_result result = decision_read_name(store, span_str(q->gid), name, err);
+		enum store_result result =
+			decision_read_name(store, span_str(query->gid), name, err);
 		uint64_t now_ms = clock_now_ms();
 
 		if (result != STORE_DONE)
 			return result;
 		if (is_free_or_held_by(name, previous_holder))
 			return result; /* the name is free, or the same holder has kept it */
-		/* The holder is own_id, the transaction in the caller's log. */
-		if (is_free_or_held_by(name, q->own_id) && !q->is_own_released) {
+		/* The name is claimed. The holder may be own_id, the caller's own attempt. */
+		if (is_free_or_held_by(name, query->own_id) && !query->is_own_released) {
 			name->is_claimed = false; /* the caller reports its own attempt */
 			return result;
 		}
-		/* The holder is own_id, whose release has reached the log but not the store. */
-		if (is_free_or_held_by(name, q->own_id))
+		/* That attempt has released the name in the log, but not yet in the store. */
+		if (is_free_or_held_by(name, query->own_id))
 			result = finish_release(store, &name->id, err);
 		if (result == STORE_DONE) {
-			bool should_wait = name->plan_hash == q->plan_hash && end_ms > now_ms;
+			bool should_wait = name->plan_hash == query->plan_hash && end_ms > now_ms;
 
 			result = await_end(store, &name->id, should_wait ? end_ms - now_ms : 0,
 					   record, err);
 		}
 		/* Its coordinator is presumed lost, so finish its abort here. */
 		if (result == STORE_DONE && is_overdue(record) && !record->outcome.is_commit) {
-			roll_back(q, &name->id);
+			roll_back(query, &name->id);
 			result = decision_read(store, &name->id, record, err);
 		}
 		if (result != STORE_DONE || record->outcome.is_commit)
 			return result;
+		/* The holder has not committed, and may have released the name, so look again. */
 		branch_id_write_transaction(&name->id, previous_holder);
 	}
 }

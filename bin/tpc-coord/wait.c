@@ -44,9 +44,10 @@ void wait_notify(struct wait_context *w)
 	const struct transaction *t = w->transaction;
 
 	if (w->end == NULL)
-		return;
+		return; /* wait_for_transaction is not running */
 	if (!transaction_is_ended(t) && !transaction_has_expired(t))
 		return;
+	/* The transaction can get no further. Busy restored transactions get a grace period. */
 	if (!session_is_busy(w->session))
 		loop_stop(w->loop);
 	else if (!w->is_finishing)

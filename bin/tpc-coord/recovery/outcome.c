@@ -37,7 +37,10 @@ static enum exit_code report_last_attempt(const struct outcome_config *c, const 
 	return report_logged(t, c->is_json, out);
 }
 
-/* `logged` is the log's entry for the name, or NULL. It may outlive the record in the store. */
+/*
+ * Print the outcome that the store at `url` has for a name. If the store has no such transaction,
+ * fall back on `logged`, which is the log's entry for the name, or NULL.
+ */
 static enum exit_code report_from_store(const struct outcome_config *c, const char *url,
 					const char *gid, const struct txn_entry *logged,
 					struct out *out)
@@ -66,7 +69,10 @@ static enum exit_code report_from_store(const struct outcome_config *c, const ch
 	return code;
 }
 
-/* With a store, the log may lack the decision, or have an attempt that did not get the name. */
+/*
+ * Print the outcome for a name that a log has. If the transaction has a store, ask that store,
+ * because the log may lack the decision, or have an attempt that did not get the name.
+ */
 static enum exit_code report_entry(const struct outcome_config *c, const struct txn_entry *t,
 				   const char *gid, struct out *out)
 {

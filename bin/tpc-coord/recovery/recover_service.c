@@ -150,6 +150,7 @@ static void on_job_done(void *arg, unsigned events)
 	end_pass(s, s->job.code == EXIT_YES && !s->job.pass.state.is_interrupted);
 }
 
+/* Shut down, after interrupting a pass that is running. A second signal does not wait for it. */
 static void on_signal(void *arg)
 {
 	struct recover_service *s = arg;
