@@ -22,9 +22,10 @@ bool txn_parameter_name_is_valid(struct span name)
 {
 	for (size_t i = 0; i < name.len; i++) {
 		char c = name.data[i];
+		bool is_letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_';
+		bool is_digit = c >= '0' && c <= '9';
 
-		if (c != '_' && (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') &&
-		    (i == 0 || c < '0' || c > '9'))
+		if (!is_letter && !(is_digit && i > 0))
 			return false;
 	}
 	return name.len > 0 && name.len <= TXN_PARAMETER_NAME_BYTES;
@@ -106,7 +107,7 @@ static bool is_number_of_type(struct span value, struct span type)
 	if (point == 0 || point + 1 == digits.len)
 		return false; /* there is no digit before the point, or none after it */
 	if (digits.len > PRECISION_MAX + 1)
-		return false;
+		return false; /* it is longer than the widest decimal with its point */
 	/* The magnitude of a negative integer may exceed INT64_MAX by 1. */
 	if (span_equal(type, SPAN_LITERAL("integer")))
 		return num_parse(digits, 0, (uint64_t)INT64_MAX + (is_negative ? 1 : 0),

@@ -179,10 +179,7 @@ static bool update_description(struct txn_table *table, struct txn_entry *t, str
 	if (bytes.len == 0)
 		return !t->is_damaged;
 	body = mem_copy(bytes.data, bytes.len);
-	/*
-	 * Keep the old description if the new one is malformed, or has another name than the old
-	 * one.
-	 */
+	/* Keep the old description if the new one is malformed, or has another name. */
 	if (txn_description_read(span_of(body, bytes.len), &d) < 0 ||
 	    (!t->is_damaged && !span_equal(d.gid, t->description.gid))) {
 		mem_free(body);
@@ -239,14 +236,13 @@ static bool apply_end(struct txn_entry *t, const struct txn_log_record *r)
 {
 	struct wire w = wire_reader(r->body);
 	/*
-	 * An abort is uncertain if an operator has decided it (t->reason is set) in place of the
-	 * last agent, a branch that commits in one phase and so may have committed anyway. In that
-	 * case the abort record has is_repeatable cleared, or an agent record exists.
+	 * An operator (who leaves a reason) may have aborted in place of a last agent that has in
+	 * fact committed. Such an abort has is_repeatable cleared, or follows an agent record.
 	 */
-	bool is_abort_certain =
-		t->reason == NULL || (t->description.is_repeatable && t->agent == TXN_NO_BRANCH);
-	bool is_plain_abort =
-		r->kind == TXN_RECORD_END && t->last == TXN_RECORD_ABORT && is_abort_certain;
+	bool may_override_agent =
+		t->reason != NULL && (!t->description.is_repeatable || t->agent != TXN_NO_BRANCH);
+	bool is_certain_abort =
+		r->kind == TXN_RECORD_END && t->last == TXN_RECORD_ABORT && !may_override_agent;
 	uint8_t flags;
 
 	t->is_ended = true;
@@ -257,12 +253,12 @@ static bool apply_end(struct txn_entry *t, const struct txn_log_record *r)
 
 		/* An invalid answer counts as an unknown outcome. */
 		t->answers[i] = answer <= TXN_HEURISTIC_HAZARD ? answer : TXN_HEURISTIC_HAZARD;
-		is_plain_abort = is_plain_abort && answer < TXN_HEURISTIC_COMMIT;
+		is_certain_abort = is_certain_abort && answer < TXN_HEURISTIC_COMMIT;
 	}
 	flags = wire_u8(&w);
 	t->is_late = (flags & TXN_END_LATE) != 0;
 	/* The name is free for reuse only after a certain abort without heuristic outcomes. */
-	t->is_released = (flags & TXN_END_RELEASED) != 0 && is_plain_abort && !r->is_lost;
+	t->is_released = (flags & TXN_END_RELEASED) != 0 && is_certain_abort && !r->is_lost;
 	return !r->is_lost && wire_error(&w) == 0;
 }
 
@@ -396,7 +392,9 @@ bool txn_table_apply(struct txn_table *table, const struct txn_log_record *r)
 		return advance_last_record(t, record, agent) && has_description;
 	}
 	t = txn_table_find(table, r->number);
-	return t == NULL || update(t, r);
+	if (t == NULL)
+		return true; /* a closing record of an unknown transaction is ignored */
+	return update(t, r);
 }
 
 bool txn_entry_restore(const struct txn_entry *t, struct txn *out)
