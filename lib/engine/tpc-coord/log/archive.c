@@ -114,7 +114,7 @@ static void write_body(struct wire_writer *w, const struct txn_entry *t)
 {
 	struct txn_description d;
 	char tags[TXN_BRANCHES_MAX][TIMELINES_TAG_BYTES];
-	bool has_evidence = false;
+	bool has_evidence = false, needs_store;
 	uint8_t description[BODY_BYTES], end[END_BYTES];
 	struct wire_writer description_writer = wire_writer(description, sizeof(description));
 	struct wire_writer end_writer = wire_writer(end, sizeof(end));
@@ -130,7 +130,8 @@ static void write_body(struct wire_writer *w, const struct txn_entry *t)
 	 * A lookup of the name needs the URL of the store, where another host may have used the
 	 * name since, and so does an audit. An overlong URL is not kept.
 	 */
-	if (!(d.is_named || has_evidence) || d.store.len > STORE_BYTES)
+	needs_store = d.is_named || has_evidence;
+	if (!needs_store || d.store.len > STORE_BYTES)
 		d.store = span_str("");
 	txn_description_write(&description_writer, &d);
 	txn_entry_copy_end(t, &end_writer);
@@ -377,31 +378,31 @@ static bool may_contain(const struct archive_file *f, const struct query *q)
  * files from newest to oldest, until one has a match. Return 0, -ENOENT if there is no match, or
  * the error of a damaged or unreadable file that could have changed the answer.
  */
-static int load(const struct archive *a, const struct query *q, struct txn_table *out)
+static int load(const struct archive *a, const struct query *query, struct txn_table *out)
 {
-	int failure = -ENOENT; /* stays so while every file can be read */
+	int read_error = -ENOENT; /* stays so while every file can be read */
 
-	load_entries(buf_span(&a->pending), q, out);
+	load_entries(buf_span(&a->pending), query, out);
 	for (uint64_t number = a->next; txn_table_first(out) == NULL && number-- > a->first;) {
 		struct archive_file f;
 		int error = open_file(a, number, &f);
 
-		if (error == 0 && may_contain(&f, q))
-			error = load_bucket(&f, q->hash % f.bucket_count, q, out);
+		if (error == 0 && may_contain(&f, query))
+			error = load_bucket(&f, query->hash % f.bucket_count, query, out);
 		if (error < 0)
-			failure = file_is_absent(error) ? -EBADMSG : error;
+			read_error = file_is_absent(error) ? -EBADMSG : error;
 		fd_release(f.fd);
 	}
 	if (txn_table_first(out) == NULL)
-		return failure;
-	if (failure == -ENOENT)
+		return read_error;
+	if (read_error == -ENOENT)
 		return 0; /* no newer file was skipped */
 	/*
-	 * A newer file was unreadable. In a search by name (no q->branch), that matters if the
+	 * A newer file was unreadable. In a search by name (no query->branch), that matters if the
 	 * match has released its name, because a later transaction in that file may have reused it.
 	 */
-	if (q->branch == NULL && txn_table_find_gid(out, q->gid)->is_released)
-		return failure;
+	if (query->branch == NULL && txn_table_find_gid(out, query->gid)->is_released)
+		return read_error;
 	return 0;
 }
 
@@ -476,7 +477,6 @@ void archive_raise_horizon(struct archive *a, uint64_t expires_s)
 		a->horizon_s = expires_s;
 }
 
-/* A file without a valid header, whose times are unknown, expires with the next intact one. */
 void archive_expire(struct archive *a, uint64_t now_s)
 {
 	for (uint64_t number = a->first; number < a->next; number++) {
@@ -485,7 +485,7 @@ void archive_expire(struct archive *a, uint64_t now_s)
 
 		fd_release(f.fd);
 		if (r == -EBADMSG)
-			continue;
+			continue; /* a damaged file expires with the next intact one */
 		if (r < 0)
 			return; /* the file cannot be read now, but may be intact */
 		if (f.latest_s >= now_s)

@@ -80,14 +80,14 @@ enum store_result decision_store_check_durable(struct store *store, struct err *
 	enum store_result result;
 
 	if (!store_has_failover_wait(store))
-		return STORE_DONE;
+		return STORE_DONE; /* the store is not a database server */
 	result = store_inspect(store, &info, err);
-	if (result == STORE_DONE && info.revision == 0) {
+	if (result == STORE_DONE && info.revision == 0) { /* the store does not exist yet */
 		result = store_raise_revision(store, 1, err); /* creates the store */
 		if (result == STORE_DONE)
 			result = store_inspect(store, &info, err);
 	}
-	/* A refused request is no answer, and must not pass for "can lose writes". */
+	/* The caller would take STORE_REFUSED to mean that the store can lose writes. */
 	if (result != STORE_DONE)
 		return result == STORE_REFUSED ? STORE_UNAVAILABLE : result;
 	if (!info.can_lose_writes)
@@ -285,6 +285,7 @@ static void on_done(void *arg)
 {
 	struct decision_store *s = arg;
 	struct queued_request *queued = s->first;
+	/* A request that has succeeded lacks an answer only if the decision has expired. */
 	bool has_expired = queued->answer == DECISION_IS_UNKNOWN && !queued->has_failed;
 	const struct decision_reply reply = { .answer = queued->answer,
 					      .has_expired = has_expired,

@@ -103,34 +103,34 @@ static void collect_transaction(void *arg, struct span id, struct span descripti
  * Start recovering a transaction, or only count it if its coordinator may still be alive. Return
  * false if it is unreadable, or is due but cannot be recovered.
  */
-static bool take_over(struct host_takeover *t, struct adopted_transaction *adopted)
+static bool take_over(struct host_takeover *takeover, struct adopted_transaction *adopted)
 {
-	struct decision_log *own_log = find_own_log(t, adopted->coordinator);
+	struct decision_log *own_log = find_own_log(takeover, adopted->coordinator);
 	struct txn_entry known = { .last = TXN_RECORD_BEGIN, .agent = TXN_NO_BRANCH };
-	const struct participant_pool_config participants = { .host = t->options.host,
-							      .allowed = &t->allowed,
+	const struct participant_pool_config participants = { .host = takeover->options.host,
+							      .allowed = &takeover->allowed,
 							      .coordinator = adopted->coordinator };
-	struct coordinator c = { .loop = t->options.host.loop,
-				 .stores = t->stores,
-				 .id = adopted->coordinator };
-	const struct transaction_options options = { .timeout_ms = t->options.timeout_ms,
-						     .on_change = t->options.on_change,
-						     .arg = t->options.arg };
+	struct coordinator coordinator = { .loop = takeover->options.host.loop,
+					   .stores = takeover->stores,
+					   .id = adopted->coordinator };
+	const struct transaction_options options = { .timeout_ms = takeover->options.timeout_ms,
+						     .on_change = takeover->options.on_change,
+						     .arg = takeover->options.arg };
 	struct err err;
 
 	if (txn_description_read(buf_span(&adopted->description), &known.description) < 0) {
-		warn_unreadable(t, tree_key(adopted->id));
+		warn_unreadable(takeover, tree_key(adopted->id));
 		return false;
 	}
 	/*
 	 * Another coordinator has until takeover_ms to finish. There is no need to wait if this
 	 * process holds its log, or if the caller has asked for this very transaction.
 	 */
-	if (own_log == NULL && t->options.only_id == NULL &&
+	if (own_log == NULL && takeover->options.only_id == NULL &&
 	    known.description.takeover_ms > clock_wall_ms()) {
-		t->not_due++;
-		if (known.description.takeover_ms > t->last_due_ms)
-			t->last_due_ms = known.description.takeover_ms;
+		takeover->not_due++;
+		if (known.description.takeover_ms > takeover->last_due_ms)
+			takeover->last_due_ms = known.description.takeover_ms;
 		return true;
 	}
 	if (!can_finish(&known.description))
@@ -139,9 +139,9 @@ static bool take_over(struct host_takeover *t, struct adopted_transaction *adopt
 	 * Use the configured URL of the store. Any writer to the store controls the URL in the
 	 * record, which could load code, or send the credentials to another server.
 	 */
-	known.description.store = span_str(t->options.store);
-	adopted->participants = c.participants = participant_pool_new(&participants);
-	adopted->transaction = transaction_restore(&c, &known, &options, &err);
+	known.description.store = span_str(takeover->options.store);
+	adopted->participants = coordinator.participants = participant_pool_new(&participants);
+	adopted->transaction = transaction_restore(&coordinator, &known, &options, &err);
 	if (adopted->transaction == NULL)
 		log_warning_cause(&err, "cannot recover %.*s", (int)known.description.gid.len,
 				  known.description.gid.data);

@@ -82,7 +82,7 @@ static bool find_branch(const struct participant_type *type, void *participant,
 			resolution->answer == TXN_REFUSED ? PRESENCE_UNKNOWN : PRESENCE_LIST_FAILED;
 		resolution->list_failure = resolution->why;
 	}
-	if (resolution->answer == TXN_UNKNOWN)
+	if (resolution->answer == TXN_UNKNOWN) /* the listing has failed, perhaps by a timeout */
 		return loop_now_ms(resolution->loop) < deadline_ms;
 	return true;
 }

@@ -147,7 +147,7 @@ static void reply_with_state(struct request *req)
 	reply_collect(transaction_of(req), &reply, &texts);
 	reply.reports = buf_span(&req->reports);
 	reply.has_lost_warnings = req->has_lost_warnings;
-	/* The line of a failure in other work would mislead the client. */
+	/* The line number of a failure would mislead the client if it refers to other work. */
 	if (req->message.kind == TXN_REQUEST_EXEC && !req->is_latest_work)
 		reply.failure.line = 0;
 	send_reply(req, &reply);
@@ -306,7 +306,7 @@ static void advance_request(struct request *req)
 	has_unsent_work = req->message.kind == TXN_REQUEST_EXEC && !req->has_sent_work;
 	if (has_unsent_work && !is_decided && !transaction_is_aborting(t)) {
 		if (!submit_work(req, t))
-			return;
+			return; /* the request must wait, or was refused and has been freed */
 	}
 	/* Too many result rows abort the transaction. If it is too late, only the request fails. */
 	if (req->has_lost_rows && !transaction_abort(t, too_many_rows, too_many_rows_hint)) {
@@ -448,7 +448,7 @@ static void begin(struct request *req)
 		r = plan_check_store(&plan, session_coordinator(s->session)->store, &err);
 	if (r == 0)
 		r = plan_check(&plan, /* is_interactive */ true, &parameters, &arena, &err);
-	/* Merging into an empty list copies into the transaction's arena, and cannot fail. */
+	/* Copy both lists to the transaction's arena, by merging each into an empty list. */
 	if (r == 0)
 		r = txn_parameters_merge(served->declarations, plan.declarations, &served->arena,
 					 &served->declarations);
@@ -538,25 +538,25 @@ static void answer_from_other_log(struct request *req, const char *gid,
 	const struct txn_entry *known = NULL;
 	struct decision_log *log = NULL;
 	struct err err;
-	int r = -ENOENT;
+	int peek_result = -ENOENT;
 
 	/* After "no such transaction", resolve and forget open the other log themselves. */
 	if (!is_resolve_or_forget(req))
-		r = session_peek_other(req->owner->session, gid, &log, &err);
-	if (r == 0)
-		r = decision_log_find(log, req->message.gid, &known, &err);
+		peek_result = session_peek_other(req->owner->session, gid, &log, &err);
+	if (peek_result == 0)
+		peek_result = decision_log_find(log, req->message.gid, &known, &err);
 	/* Fall back to `released`, unless another log has a later attempt, which ranks higher. */
 	if (released != NULL && !is_resolve_or_forget(req)) {
-		if (r == -ENOENT)
+		if (peek_result == -ENOENT)
 			known = released; /* no other log has the name */
 		else if (known != NULL && txn_entry_rank(known) < txn_entry_rank(released))
 			known = released; /* the other log has only an older attempt */
 	}
 	if (known != NULL)
 		reply_from_log(req, known);
-	else if (r == 0 || r == -ENOENT)
+	else if (peek_result == 0 || peek_result == -ENOENT)
 		refuse(req, EXIT_NO_INPUT, "no such transaction");
-	else if (r == -EBUSY && req->message.kind == TXN_REQUEST_EXEC)
+	else if (peek_result == -EBUSY && req->message.kind == TXN_REQUEST_EXEC)
 		refuse_work(req); /* another process is running the transaction */
 	else
 		refuse_with_hint(req, EXIT_UNKNOWN, err.text, err.hint); /* it may be committed */
@@ -697,6 +697,7 @@ static bool resolve_after_inquiry(struct request *req, struct transaction *t)
 		refuse(req, EXIT_RETRY, "the request was interrupted");
 		return false;
 	}
+	/* The agent has answered, or cannot be reached, so stop holding the decision back. */
 	req->awaits_agent = req->has_timed_out = false;
 	req->end_ms = UINT64_MAX; /* the second phase has a limit of its own; see limit_wait */
 	return resolve(req, t);
@@ -765,7 +766,7 @@ static void join_served(struct request *req, struct served_transaction *served)
 		return;
 	}
 	if (req->message.kind == TXN_REQUEST_RESOLVE && !start_resolve(req, served->transaction))
-		return;
+		return; /* the request was refused and has been freed */
 	/* Until the outcome has been logged, remember who asked for it, for that log line. */
 	if (asks_to_end(req) && served->logged == TRANSACTION_OPEN)
 		note_requester(req, served);

@@ -34,6 +34,7 @@ static void on_result(void *arg, const char *failure)
 	const char *url = h->coordinator->store;
 	uint64_t now_ms = loop_now_ms(h->coordinator->loop);
 
+	/* Log a failure when it begins, repeat it at intervals, and log when it ends. */
 	if (failure != NULL && (!h->has_failed || now_ms - h->logged_ms >= REPEAT_LOG_MS)) {
 		DAEMON_LOG(h->log, ERROR, "store", "request failed", "store", url, "reason",
 			   failure);

@@ -324,8 +324,8 @@ static void answer_query(const struct pooled_participant *p, const struct list_q
 {
 	if (p->owner->log_is_stale) {
 		/*
-		 * Every query fails. A branch that is not listed is refused. A listed one gets
-		 * TXN_UNKNOWN, so that it is rolled back.
+		 * With a stale log, every query fails. TXN_REFUSED says that nothing is prepared,
+		 * so only a branch that is not listed gets it. A listed one must be rolled back.
 		 */
 		q->answer(q->arg, q->id == NULL || q->is_listed ? TXN_UNKNOWN : TXN_REFUSED,
 			  "the participant has branches that are missing from the log");
@@ -412,7 +412,7 @@ void pooled_participant_confirm(struct pooled_participant *p, const struct parti
 {
 	/* Only types that check their own prepare against the server's list have this function. */
 	bool verifies_own_vote = p->type->is_on_listed_server != NULL;
-	bool is_prepared = call->verb == TXN_PREPARE;
+	bool is_vote = call->verb == TXN_PREPARE;
 	bool needs_listing;
 
 	/*
@@ -420,14 +420,14 @@ void pooled_participant_confirm(struct pooled_participant *p, const struct parti
 	 * listing makes it fail. Work needs one if it has reached another server than the latest
 	 * listing, because the log must record that server's identity.
 	 */
-	if (is_prepared)
+	if (is_vote)
 		needs_listing = !verifies_own_vote || p->owner->log_is_stale;
 	else
 		needs_listing =
 			verifies_own_vote && !p->type->is_on_listed_server(p->instance, call->id);
 	if (needs_listing)
-		pooled_participant_verify(p, is_prepared ? call->id : NULL, call->deadline_ms,
-					  answer, arg);
+		pooled_participant_verify(p, is_vote ? call->id : NULL, call->deadline_ms, answer,
+					  arg);
 	else
 		answer(arg, TXN_DONE, "");
 }

@@ -51,32 +51,35 @@ static int check_references(const struct txn_plan *plan, uint32_t index,
 	bool is_sql = txn_plan_work_is_sql(part->address, &scan.kind);
 	struct sql_statement statement;
 	const char *rest;
-	int scan_result = -1; /* stays negative if the work is not SQL */
-	int result = 0;
+	int scan_result = -1; /* ends as 0 only if all the work is well-formed SQL */
+	int first_error = 0;
 
 	if (participant_type_find(part->address, &rest) == &participant_file)
 		return 0; /* file: uses no parameters */
 	while (is_sql && (scan_result = sql_scan_next(&scan, &statement, NULL)) > 0) {
 		for (struct sql_reference ref = { 0 };
 		     sql_scan_next_reference(&scan, &statement, &ref);) {
-			const struct txn_parameter *p = txn_parameters_find(parameters, ref.name);
+			const struct txn_parameter *parameter =
+				txn_parameters_find(parameters, ref.name);
 
-			if (p != NULL)
-				is_used[p - parameters.items] = true;
-			if (result < 0)
+			if (parameter != NULL)
+				is_used[parameter - parameters.items] = true;
+			if (first_error < 0)
 				continue; /* keep the first error, but go on marking */
-			result = p == NULL ? no_value(ref.name, err)
-					   : txn_parameter_check_declared(p, err);
-			if (result < 0)
-				result = add_location(plan, index,
-						      sql_statement_line_at(&statement, ref.start),
-						      err);
+			if (parameter == NULL)
+				first_error = no_value(ref.name, err);
+			else
+				first_error = txn_parameter_check_declared(parameter, err);
+			if (first_error < 0)
+				first_error = add_location(
+					plan, index, sql_statement_line_at(&statement, ref.start),
+					err);
 		}
 	}
-	/* A program may use any parameter, and so may malformed SQL, which is reported later. */
+	/* Work that is not SQL may use any parameter. So may malformed SQL, which fails later. */
 	for (size_t i = 0; scan_result < 0 && i < parameters.count; i++)
 		is_used[i] = true;
-	return result;
+	return first_error;
 }
 
 static int check_allow_list(const struct txn_plan *plan, struct err *err)
