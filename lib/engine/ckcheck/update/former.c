@@ -132,10 +132,12 @@ bool former_queue_unwalked(struct update *u, struct opt_operands directories)
 		struct stat st;
 
 		if (old->name == NULL || old->first != i || old->is_symlink)
-			continue;
-		if (manifest_edit_find(&u->lines, path_strip_dot(old->name)) != NULL ||
-		    is_walked(old->name, directories) ||
-		    walk_excludes(&u->config->check.limits, ".", old->name))
+			continue; /* not the first line of a regular file */
+		if (manifest_edit_find(&u->lines, path_strip_dot(old->name)) != NULL)
+			continue; /* its line has not been lost */
+		if (is_walked(old->name, directories))
+			continue; /* the walk will find the file */
+		if (walk_excludes(&u->config->check.limits, ".", old->name))
 			continue;
 		if (subtree_stat_regular(&u->lines.tree, old->name, &st) == 0) {
 			buf_add(&u->unlisted, span_of(old->name, strlen(old->name) + 1));

@@ -35,6 +35,7 @@ bool postpone_file(struct update *u, const char *path)
 	const uint64_t rank = is_tracked ? 0 : xxh3(path_strip_dot(path), u->started_s);
 	const uint64_t since_s = is_tracked ? u->postponed.since_s : u->started_s;
 
+	/* Track the file with the lowest rank. Rank 0 keeps the previous update's choice. */
 	if (rank < u->postponed.rank) {
 		u->postponed.rank = rank;
 		u->lines.history.postponed_key = key;

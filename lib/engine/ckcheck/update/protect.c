@@ -41,7 +41,10 @@ bool update_protect_defer(struct update *u, const char *path, enum change_kind k
 	return true;
 }
 
-/* Report a file that does not match its line and has not been repaired. */
+/*
+ * Report a file that does not match its line and has not been repaired. If it has failed in this
+ * update, u->deferred has the reason. Otherwise the condition of its line decides.
+ */
 static void report_damaged(struct update *u, const struct manifest_edit_line *line)
 {
 	const uint64_t *kind = map_find(&u->deferred, path_strip_dot(line->name));
@@ -320,6 +323,7 @@ void update_protect(struct update *u, bool is_recorded)
 	else if (is_recorded && !u->config->is_dry_run &&
 		 (u->lines.history.redundancy > 0 || subtree_has(&subtree_own, u->lines.recovery)))
 		warn_if_stale(u);
+	/* Report the failures that still wait for a repair, because none was attempted. */
 	for (size_t i = 0; i < u->deferred.count; i++)
 		update_report_failed(u, u->deferred.entries[i].key.data,
 				     (enum change_kind)u->deferred.entries[i].value);

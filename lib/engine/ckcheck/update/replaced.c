@@ -30,7 +30,10 @@ static struct version_key first_key(const struct stamp *s)
 	return (struct version_key){ .size = s->size, .mtime_s = s->mtime_ns / NS_PER_S };
 }
 
-/* Index a version of the file `name`. Return false if that name is not listed with its mtime. */
+/*
+ * Index the saved version at `path`, whose status is `st`, as a version of the listed file `name`.
+ * Return false if that name is not listed with the mtime of this version.
+ */
 static bool add_version(struct update *u, const struct subtree *tree, const char *path,
 			const struct stat *st, struct span name)
 {
@@ -40,11 +43,12 @@ static bool add_version(struct update *u, const struct subtree *tree, const char
 
 	if (l == NULL || stamp_is_none(&l->stamp) || stamp_age(&stamp, &l->stamp) != STAMP_SAME)
 		return false;
+	/* Find the first unused number for this size and mtime. */
 	while (key.number < VERSIONS_MAX &&
 	       map_find(&u->replaced.index, span_of(&key, sizeof(key))) != NULL)
 		key.number++;
 	if (key.number == VERSIONS_MAX)
-		return true;
+		return true; /* the name is right, but there are too many such versions */
 	(void)map_add(&u->replaced.index, span_of(&key, sizeof(key)), u->replaced.count);
 	u->replaced.items = mem_room(u->replaced.items, u->replaced.count, &u->replaced.cap,
 				     sizeof(u->replaced.items[0]));
@@ -59,7 +63,10 @@ struct saved_directory {
 	char *path;
 };
 
-/* Index a saved version. Its name lacks a leading slash, has "__" for "..", and may end in ".2". */
+/*
+ * Index a saved version under the listed name that it was saved for. Its path below the directory
+ * is that name without a leading slash, with "__" for "..", and perhaps with a suffix such as ".2".
+ */
 static bool on_saved_file(void *context, const char *path, const struct stat *st)
 {
 	const struct saved_directory *directory = context;
@@ -69,6 +76,7 @@ static bool on_saved_file(void *context, const char *path, const struct stat *st
 
 	for (char *at = absolute; strncmp(at, "/__/", 4) == 0; at += 3)
 		at[1] = at[2] = '.';
+	/* Try the name as relative and as absolute, and then once more without the suffix. */
 	while (!add_version(directory->update, &subtree_own, path, st, span_str(absolute + 1)) &&
 	       !add_version(directory->update, &subtree_own, path, st, span_str(absolute)) &&
 	       suffix != NULL) {
@@ -129,19 +137,21 @@ const struct origin *replaced_find_origin(struct update *u, const struct differe
 		return NULL;
 	if (!u->replaced.is_indexed)
 		index_versions(u);
+	/* Try each saved version that has the size and mtime of the file. */
 	for (struct version_key key = first_key(&d->stamp);; key.number++) {
 		const uint64_t *index = map_find(&u->replaced.index, span_of(&key, sizeof(key)));
 		const struct replaced_version *version;
-		const struct manifest_edit_line *link;
+		const struct manifest_edit_line *same_inode;
 
 		if (index == NULL)
 			return NULL;
 		version = &u->replaced.items[*index];
-		if (difference_matches(d, &u->lines, version->line) ||
-		    stamp_owners_differ(&d->stamp, &u->lines.items[version->line].stamp))
+		if (difference_matches(d, &u->lines, version->line))
+			continue; /* the file has the listed contents, not the replaced ones */
+		if (stamp_owners_differ(&d->stamp, &u->lines.items[version->line].stamp))
 			continue;
-		link = line_identity_next(&u->lines, d->stamp.inode, SPAN_LITERAL(""), NULL);
-		if (link != NULL && difference_matches(d, &u->lines, link->first))
+		same_inode = line_identity_next(&u->lines, d->stamp.inode, SPAN_LITERAL(""), NULL);
+		if (same_inode != NULL && difference_matches(d, &u->lines, same_inode->first))
 			return NULL; /* these contents have been accepted under another name */
 		if (has_contents_of(d, version))
 			return origins_assign(&u->origins, version->line, d->path);

@@ -28,21 +28,22 @@ static void set_verified(struct manifest_edit *edit, struct manifest_edit_line *
 enum file_condition symlinks_examine(struct manifest_edit *edit, struct manifest_edit_line *line,
 				     struct subtree_symlink *found)
 {
-	const struct file_access *access = &line->stamp.access;
+	const struct file_access *recorded = &line->stamp.access;
 	const int r = subtree_read_symlink(&edit->tree, line->name, found);
 	enum file_condition condition = CONDITION_EDITED;
 
 	if (r == 0 && strcmp(found->target, manifest_edit_target(line)) == 0) {
 		const struct file_access now = file_access_of(&found->st);
 		const bool is_record_current = line->condition == CONDITION_GOOD &&
-					       line->verified_s != 0 && access->uid == now.uid &&
-					       access->gid == now.gid;
+					       line->verified_s != 0 && recorded->uid == now.uid &&
+					       recorded->gid == now.gid;
 
 		/* An update (EDIT_MANIFEST) that finds nothing new does not write the state. */
 		if (edit->mode != EDIT_MANIFEST || !is_record_current)
 			set_verified(edit, line, found);
 		return CONDITION_GOOD;
 	}
+	/* The link cannot be read, or has another target, which normally counts as an edit. */
 	if (r < 0)
 		condition = subtree_is_missing(&edit->tree, r) ? CONDITION_MISSING
 							       : CONDITION_UNREADABLE;
@@ -125,7 +126,7 @@ static void add_new(struct update *u, struct move_detect *missing, const char *p
 		u->unrecorded.has_unknown = true;
 	}
 	if (r < 0)
-		return;
+		return; /* it is unreadable, or has vanished since the walk */
 	moved_line = move_detect_pop_digest(missing, span_str(found.target));
 	if (moved_line != MOVE_DETECT_NONE) {
 		u->lines.items[moved_line].state = LINE_REMOVED;
