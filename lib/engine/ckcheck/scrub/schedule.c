@@ -40,6 +40,7 @@ enum {
 	SHARE_WHOLE = 100000
 };
 
+/* Parse a percentage, duration or size into *out. Return its unit, or UNIT_NONE if invalid. */
 static enum budget_unit parse_budget(const char *text, uint64_t *out)
 {
 	struct span s = span_str(text);
@@ -316,16 +317,19 @@ static bool allows_old(const struct scrub *s, struct schedule_cursor *c)
 	return spent < s->budget;
 }
 
-bool schedule_pick(const struct scrub *s, struct schedule_cursor *c, size_t *index_out)
+bool schedule_pick(const struct scrub *s, struct schedule_cursor *cursor, size_t *index_out)
 {
-	if (allows_old(s, c)) {
-		*index_out = s->queue[c->position++];
-		c->bytes += s->files[*index_out].size;
+	if (allows_old(s, cursor)) {
+		*index_out = s->queue[cursor->position++];
+		cursor->bytes += s->files[*index_out].size;
 		return true;
 	}
-	if (c->arrivals == s->arrival_count || spent_of(s, c->arrival_bytes) >= s->budget)
+	if (cursor->arrivals == s->arrival_count)
+		return false; /* all arrivals have been picked */
+	if (spent_of(s, cursor->arrival_bytes) >= s->budget)
 		return false;
-	*index_out = s->queue[s->queue_count - s->arrival_count + c->arrivals++];
-	c->arrival_bytes += s->files[*index_out].size;
+	/* Pick the next arrival. They are at the end of the queue. */
+	*index_out = s->queue[s->queue_count - s->arrival_count + cursor->arrivals++];
+	cursor->arrival_bytes += s->files[*index_out].size;
 	return true;
 }
