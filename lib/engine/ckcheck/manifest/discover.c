@@ -241,12 +241,14 @@ static bool is_manifest(const struct subtree *subtree, const char *path)
 
 	if (has_extension(name, ".asc"))
 		return is_signed_only(subtree, path);
-	if (strcmp(name, "InRelease") == 0)
+	if (strcmp(name, "InRelease") == 0) /* the signed form of a Debian Release file */
 		return !has_sibling_manifest(subtree, path, "Release");
-	return has_manifest_name(name) ||
-	       (has_ambiguous_name(name) &&
-		(has_checksum_lines(subtree, path) || is_clear_signed(subtree, path))) ||
-	       (strstr(name, "manifest-") != NULL && entry_name_probe_bagit(path) != 0);
+	if (has_manifest_name(name))
+		return true;
+	if (has_ambiguous_name(name) &&
+	    (has_checksum_lines(subtree, path) || is_clear_signed(subtree, path)))
+		return true;
+	return strstr(name, "manifest-") != NULL && entry_name_probe_bagit(path) != 0;
 }
 
 static bool is_recovery_directory(const struct subtree *subtree, struct span path)
@@ -306,7 +308,10 @@ static bool add_name_key(struct search *s, const char *path)
 	return add_key(s, path, 'n', span_str(path_name(path)));
 }
 
-/* Volumes belong together if they share a stem or, when they are numbered otherwise, a set ID. */
+/*
+ * Record a PAR2 file, and return whether its set is new. Volumes belong to one set if they share a
+ * stem or, when they are numbered otherwise, a set ID.
+ */
 static bool add_par2_keys(struct search *s, const char *path)
 {
 	char *stem = volumes_stem(path_name(path));
@@ -321,7 +326,10 @@ static bool add_par2_keys(struct search *s, const char *path)
 	return is_new;
 }
 
-/* The table in a parity file names the other parity file. */
+/*
+ * Record a parity file, and return whether its set is new. Its table names the other parity file of
+ * the set, which is recorded too.
+ */
 static bool add_parity_keys(struct search *s, const char *path)
 {
 	bool is_new = add_name_key(s, path);
@@ -472,6 +480,7 @@ static bool on_file(void *context, const char *path, const struct stat *st)
 	return true;
 }
 
+/* Handle a symbolic link like a file if it leads to a manifest or set, or count it as skipped. */
 static bool on_link(void *context, const char *path, const struct stat *st)
 {
 	struct search *s = context;

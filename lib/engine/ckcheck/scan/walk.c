@@ -52,11 +52,11 @@ struct walker {
 	size_t depth, stack_cap;
 };
 
-static void report_failure(struct walker *w, const char *path, int error)
+static void report_failure(struct walker *w, const char *path, int positive_errno)
 {
 	struct err err;
 
-	(void)subtree_explain(&err, -error);
+	(void)subtree_explain(&err, -positive_errno);
 	if (!w->config->is_silent)
 		log_error_cause(&err, "%s", path);
 	w->config->failures++;
@@ -179,11 +179,12 @@ static bool matches_pattern(const char *pattern, const char *path, bool is_direc
 	return is_match;
 }
 
+/* Return whether any --exclude pattern matches `path`. */
 static bool matches_any(const struct walker *w, const char *path, bool is_directory)
 {
 	const struct walk_limits *limits = w->config->limits;
 
-	if (limits != NULL && limits->is_relative) {
+	if (limits != NULL && limits->is_relative) { /* omit the directory where the walk began */
 		path += strlen(w->stack[0].path);
 		path += strspn(path, "/");
 	}
