@@ -320,6 +320,7 @@ struct pollfd redis_connection_events(const struct redis_connection *c, uint64_t
 		events.events = POLLIN | POLLOUT;
 	if (c->phase == CONNECTING && c->next_address_ms < *until_ms)
 		*until_ms = c->next_address_ms;
+	/* Do not wait if TLS has already buffered input, which poll(2) cannot see. */
 	if (c->phase == OPEN && c->session != NULL && tls_session_has_input(c->session))
 		*until_ms = 0;
 	return events;

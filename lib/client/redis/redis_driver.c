@@ -271,7 +271,7 @@ static enum database_outcome send_script(struct redis_driver *d, const struct da
 				     span_str(d->flags),
 				     span_str(d->appendfsync) };
 	struct database_fields request = call->request;
-	/* `inspect` has two fields: the highest revision seen, and the verb. This adds a third. */
+	/* A request begins with the highest revision seen, and then the verb. */
 	struct span monitored_inspect[] = { request.items[0], SPAN_LITERAL("inspect"),
 					    SPAN_LITERAL("sentinel") };
 
@@ -488,6 +488,7 @@ int redis_driver_open(struct database_driver **out, const struct redis_config *c
 	d->base.can_fail_over = d->url.sentinel != NULL;
 	if (d->url.sentinel == NULL)
 		d->server = d->url.hosts[0]; /* otherwise the sentinels name it later */
+	/* The script receives these two settings as the bits of one decimal number. */
 	(void)num_put((d->url.accepts_data_loss ? (unsigned)FLAG_ACCEPTS_DATA_LOSS : 0U) +
 			      (config->must_exist ? (unsigned)FLAG_MUST_EXIST : 0U),
 		      d->flags);

@@ -79,9 +79,9 @@ static int cut_bytes(struct span *rest, uint64_t size, struct span *out)
  * Add a copy of a value to the partial reply: as the next item if the reply is an array, which may
  * hold only strings, and otherwise as the whole reply.
  */
-static int add_value(struct resp_reader *r, enum resp_type type, struct span text)
+static int add_value(struct resp_reader *reader, enum resp_type type, struct span text)
 {
-	struct resp_reply *reply = &r->partial;
+	struct resp_reply *reply = &reader->partial;
 
 	text.data = arena_copy(&reply->arena, text);
 	if (reply->type != RESP_ARRAY) {
@@ -91,28 +91,28 @@ static int add_value(struct resp_reader *r, enum resp_type type, struct span tex
 	}
 	if (type != RESP_STRING)
 		return -EBADMSG;
-	reply->items = mem_room(reply->items, reply->count, &r->items_cap, sizeof(text));
+	reply->items = mem_room(reply->items, reply->count, &reader->items_cap, sizeof(text));
 	reply->items[reply->count++] = text;
 	return 0;
 }
 
-static int add_integer(struct resp_reader *r, struct span line)
+static int add_integer(struct resp_reader *reader, struct span line)
 {
 	int64_t number;
 
 	if (num_parse_signed(line, &number) < 0)
 		return -EBADMSG;
-	return add_value(r, RESP_STRING, line);
+	return add_value(reader, RESP_STRING, line);
 }
 
-static int start_array(struct resp_reader *r, uint64_t count)
+static int start_array(struct resp_reader *reader, uint64_t count)
 {
-	if (r->partial.type == RESP_ARRAY)
+	if (reader->partial.type == RESP_ARRAY)
 		return -EBADMSG;
 	if (count > DATABASE_REPLY_FIELDS)
 		return -EMSGSIZE;
-	r->partial.type = RESP_ARRAY;
-	r->announced_count = (size_t)count;
+	reader->partial.type = RESP_ARRAY;
+	reader->announced_count = (size_t)count;
 	return 0;
 }
 
@@ -126,7 +126,7 @@ static int start_array(struct resp_reader *r, uint64_t count)
  *
  * A length of -1 means null.
  */
-static int read_element(struct resp_reader *r, struct span *rest)
+static int read_element(struct resp_reader *reader, struct span *rest)
 {
 	const struct span types = SPAN_LITERAL("+-:$*");
 	size_t line_size = span_find(*rest, '\r');
@@ -137,83 +137,86 @@ static int read_element(struct resp_reader *r, struct span *rest)
 
 	if (span_find(types, type) == types.len)
 		return -EBADMSG;
-	result = line_size > LINE_BYTES_MAX ? -EMSGSIZE : cut_bytes(rest, line_size, &text);
+	if (line_size > LINE_BYTES_MAX)
+		return -EMSGSIZE;
+	result = cut_bytes(rest, line_size, &text);
 	if (result < 0)
 		return result;
 	text = span_from(text, 1);
 	if (type == '+' || type == '-')
-		return add_value(r, type == '+' ? RESP_STRING : RESP_ERROR, text);
+		return add_value(reader, type == '+' ? RESP_STRING : RESP_ERROR, text);
 	if (type == ':')
-		return add_integer(r, text);
+		return add_integer(reader, text);
 	if (span_equal(text, SPAN_LITERAL("-1")))
-		return add_value(r, RESP_NULL, SPAN_LITERAL(""));
+		return add_value(reader, RESP_NULL, SPAN_LITERAL(""));
 	if (num_parse(text, 0, INT64_MAX, &length) < 0)
 		return -EBADMSG;
 	if (type == '*')
-		return start_array(r, length);
+		return start_array(reader, length);
 	result = cut_bytes(rest, length, &text);
-	return result < 0 ? result : add_value(r, RESP_STRING, text);
+	return result < 0 ? result : add_value(reader, RESP_STRING, text);
 }
 
 /* --- The reader. */
 
 struct resp_reader *resp_reader_new(void)
 {
-	struct resp_reader *r = mem_zalloc(1, sizeof(*r));
+	struct resp_reader *reader = mem_zalloc(1, sizeof(*reader));
 
-	buf_init(&r->input, SIZE_MAX / 2); /* allowed_bytes is the limit */
-	return r;
+	buf_init(&reader->input, SIZE_MAX / 2); /* allowed_bytes is the limit */
+	return reader;
 }
 
-void resp_reader_free(struct resp_reader *r)
+void resp_reader_free(struct resp_reader *reader)
 {
-	if (r == NULL)
+	if (reader == NULL)
 		return;
-	buf_release(&r->input);
-	resp_reply_release(&r->partial);
-	mem_free(r);
+	buf_release(&reader->input);
+	resp_reply_release(&reader->partial);
+	mem_free(reader);
 }
 
-void resp_reader_allow(struct resp_reader *r, size_t size)
+void resp_reader_allow(struct resp_reader *reader, size_t size)
 {
-	r->allowed_bytes = size;
+	reader->allowed_bytes = size;
 }
 
-void resp_reader_feed(struct resp_reader *r, struct span bytes)
+void resp_reader_feed(struct resp_reader *reader, struct span bytes)
 {
-	if (r->error == 0 && bytes.len > r->allowed_bytes)
-		r->error = -EMSGSIZE;
-	if (r->error < 0)
+	if (reader->error == 0 && bytes.len > reader->allowed_bytes)
+		reader->error = -EMSGSIZE;
+	if (reader->error < 0)
 		return;
-	if (r->consumed_bytes > 0) {
-		r->input.size -= r->consumed_bytes;
-		memmove(r->input.data, r->input.data + r->consumed_bytes, r->input.size);
-		r->consumed_bytes = 0;
+	if (reader->consumed_bytes > 0) {
+		reader->input.size -= reader->consumed_bytes;
+		memmove(reader->input.data, reader->input.data + reader->consumed_bytes,
+			reader->input.size);
+		reader->consumed_bytes = 0;
 	}
-	buf_add(&r->input, bytes);
-	r->allowed_bytes -= bytes.len;
+	buf_add(&reader->input, bytes);
+	reader->allowed_bytes -= bytes.len;
 }
 
-int resp_reader_next(struct resp_reader *r, struct resp_reply *reply)
+int resp_reader_next(struct resp_reader *reader, struct resp_reply *reply)
 {
-	struct span rest = span_from(buf_span(&r->input), r->consumed_bytes);
+	struct span rest = span_from(buf_span(&reader->input), reader->consumed_bytes);
 
-	if (r->error < 0)
-		return r->error;
+	if (reader->error < 0)
+		return reader->error;
 	/* Read one element, and after the start of an array also all its items. */
 	do {
-		int result = rest.len == 0 ? -EAGAIN : read_element(r, &rest);
+		int result = rest.len == 0 ? -EAGAIN : read_element(reader, &rest);
 
 		if (result != -EAGAIN)
-			r->error = result; /* any other error is permanent */
+			reader->error = result; /* any other error is permanent */
 		if (result < 0)
 			return result;
-		r->consumed_bytes = r->input.size - rest.len;
-	} while (r->partial.count < r->announced_count);
+		reader->consumed_bytes = reader->input.size - rest.len;
+	} while (reader->partial.count < reader->announced_count);
 	/* The reply is complete. Move it to the caller. */
 	resp_reply_release(reply);
-	*reply = r->partial;
-	r->partial = (struct resp_reply){ .type = RESP_NULL };
-	r->items_cap = r->announced_count = 0;
+	*reply = reader->partial;
+	reader->partial = (struct resp_reply){ .type = RESP_NULL };
+	reader->items_cap = reader->announced_count = 0;
 	return 0;
 }

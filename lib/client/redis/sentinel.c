@@ -235,26 +235,26 @@ static bool has_failed_permanently(const struct query *q)
  */
 static enum database_outcome explain_failure(const struct round *round, struct err *err)
 {
-	size_t total = round->url->host_count, permanent = 0, shown = 0;
-	const struct query *q;
+	size_t total = round->url->host_count, permanent_failures = 0, shown = 0;
+	const struct query *query;
 
 	for (size_t i = 0; i < total; i++) {
 		if (has_failed_permanently(&round->queries[i])) {
-			permanent++;
+			permanent_failures++;
 			shown = i;
 		} else if (round->queries[shown].stage == ANSWERED) {
-			shown = i; /* move on until one is found that has not answered */
+			shown = i; /* the one chosen so far has no failure to show */
 		}
 	}
-	q = &round->queries[shown];
+	query = &round->queries[shown];
 	(void)err_set(err, 0, "sentinel %s: %s", round->url->hosts[shown].text,
-		      q->stage == FAILED ? q->err.text : "no reply");
-	if (q->stage == FAILED)
-		(void)err_hint(err, 0, "%s", q->err.hint);
+		      query->stage == FAILED ? query->err.text : "no reply");
+	if (query->stage == FAILED)
+		(void)err_hint(err, 0, "%s", query->err.hint);
 	if (total > 1)
 		(void)err_wrap(err, 0, "%zu of %zu sentinels named the primary, but %zu must",
 			       round->answered, total, (total + 1) / 2);
-	return 2 * permanent > total ? q->outcome : DATABASE_UNREACHABLE;
+	return 2 * permanent_failures > total ? query->outcome : DATABASE_UNREACHABLE;
 }
 
 enum database_outcome sentinel_find_primary(struct sentinel_group group,
