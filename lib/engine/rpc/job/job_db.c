@@ -92,7 +92,7 @@ static int on_commit(void *arg, sqlite3 *connection, const char *name, int pages
  */
 static int open_files(struct job_db *db)
 {
-	struct job_row format = { .number = 0 };
+	struct job_row version = { .number = 0 };
 	char path[PATH_MAX];
 	/* Create the file here to set its mode, which SQLite also gives to its other files. */
 	int r = fd_open(path_of(path, db->dir, ""), O_RDWR | O_CREAT | O_NOFOLLOW, 0600);
@@ -102,9 +102,9 @@ static int open_files(struct job_db *db)
 	fd_release(r);
 	r = open_connection(&db->main, db->dir);
 	if (r == 0)
-		r = job_db_run(db, &format, "PRAGMA user_version", ""); /* 0 until a checkpoint */
-	buf_release(&format.bytes);
-	if (format.number > 1) /* this version writes format 1 */
+		r = job_db_run(db, &version, "PRAGMA user_version", ""); /* 0 until a checkpoint */
+	buf_release(&version.bytes);
+	if (version.number > 1) /* this program writes version 1 */
 		return -EPROTO;
 	if (r >= 0)
 		r = execute(db->main, setup);
@@ -169,7 +169,7 @@ static int bind_next(sqlite3_stmt *s, int at, char type, va_list *args)
 int job_db_run(struct job_db *db, struct job_row *row, const char *sql, const char *types, ...)
 {
 	int code = SQLITE_OK, slot = 0;
-	sqlite3_stmt *s;
+	sqlite3_stmt *statement;
 	va_list args;
 
 	if (db == NULL)
@@ -181,27 +181,27 @@ int job_db_run(struct job_db *db, struct job_row *row, const char *sql, const ch
 	db->texts[slot] = sql;
 	if (db->statements[slot] == NULL)
 		code = sqlite->sqlite3_prepare_v2(db->main, sql, -1, &db->statements[slot], NULL);
-	s = db->statements[slot];
+	statement = db->statements[slot];
 	va_start(args, types);
 	for (int i = 0; code == SQLITE_OK && types[i] != '\0'; i++)
-		code = bind_next(s, i + 1, types[i], &args);
+		code = bind_next(statement, i + 1, types[i], &args);
 	va_end(args);
 	if (code == SQLITE_OK)
-		code = sqlite->sqlite3_step(s);
+		code = sqlite->sqlite3_step(statement);
 	if (code == SQLITE_ROW && row != NULL) {
 		/* A row consists of a number in column 0 and bytes in column 1. */
-		const char *bytes = sqlite->sqlite3_column_blob(s, 1);
-		size_t size = (size_t)sqlite->sqlite3_column_bytes(s, 1);
+		const char *bytes = sqlite->sqlite3_column_blob(statement, 1);
+		size_t size = (size_t)sqlite->sqlite3_column_bytes(statement, 1);
 
-		row->number = sqlite->sqlite3_column_int64(s, 0);
+		row->number = sqlite->sqlite3_column_int64(statement, 0);
 		buf_release(&row->bytes);
 		buf_init(&row->bytes, size + 1);
 		buf_add(&row->bytes, span_of(bytes == NULL ? "" : bytes, size));
 	}
-	(void)sqlite->sqlite3_reset(s);
+	(void)sqlite->sqlite3_reset(statement);
 	if (code == SQLITE_FULL)
 		db->log_pages = CHECKPOINT_PAGES; /* makes job_db_wants_checkpoint true */
-	if (code == SQLITE_DONE && row != NULL)
+	if (code == SQLITE_DONE && row != NULL) /* a row was wanted, but none matches */
 		return -ENOENT;
 	return error_of(code);
 }

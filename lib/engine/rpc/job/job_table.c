@@ -291,10 +291,11 @@ static void advance_job(struct live_job *j)
 	save(j);
 	if (j->phase == JOB_PHASE_ACCEPTING && job_await_sync(j))
 		accept_job(j);
-	if (j->record.is_canceled) /* ask for a sync, so that no later server runs it again */
+	/* Have a cancellation synced, so that no later server runs the job. */
+	if (j->record.is_canceled)
 		(void)job_await_sync(j);
 	job_run_advance(j);
-	save(j);
+	save(j); /* that step may have changed the record */
 	if (j->phase != JOB_PHASE_ENDING || j->is_dirty)
 		return; /* it has not ended, or its final record has not been written */
 	if (needs_durable_end(j) && !job_await_sync(j))
@@ -366,7 +367,8 @@ static bool copy_text(char *out, size_t size, struct span text)
 }
 
 /*
- * Bring a record from the database up to date, as callers may see it. Its arguments become invalid.
+ * Update a record from the database with the job's current state, as callers may see it. The
+ * record's arguments become invalid.
  */
 static void refresh_record(struct job_table *t, struct stored_job *out)
 {
@@ -471,22 +473,23 @@ int job_table_list(struct job_table *t, const struct caller *caller, struct span
 		   job_visit_fn *visit, void *arg)
 {
 	/* The query selects the jobs of all callers for an operator, and else only the caller's. */
-	const char *next = "SELECT seq, record FROM jobs WHERE seq < ? AND (? OR caller = ?) "
-			   "ORDER BY seq DESC";
+	const char *next_row_sql =
+		"SELECT seq, record FROM jobs WHERE seq < ? AND (? OR caller = ?) "
+		"ORDER BY seq DESC";
 	struct stored_job record;
 	/* row.number is the seq before which the listing continues, or find_job's error. */
 	struct job_row row = { .number = after.len > 0 ? find_job(t, caller, after, &record)
 						       : INT64_MAX };
-	bool is_operator = caller->is_admin; /* of at least one method */
+	bool operates_a_method = caller->is_admin;
 	bool has_unreadable_record = false;
 	int r;
 
 	if (row.number < 0)
 		return (int)row.number;
 	for (const struct method *m = t->config.methods->first; m != NULL; m = m->next)
-		is_operator = is_operator || method_has_operator(m, caller);
-	while ((r = job_db_run(t->db, &row, next, "nnt", row.number, (int64_t)is_operator,
-			       caller->name)) == 0) {
+		operates_a_method = operates_a_method || method_has_operator(m, caller);
+	while ((r = job_db_run(t->db, &row, next_row_sql, "nnt", row.number,
+			       (int64_t)operates_a_method, caller->name)) == 0) {
 		if (job_store_decode(t, 0, &row, &record) < 0) {
 			if (!has_unreadable_record) /* a request must not flood the log */
 				log_unreadable_job(t, row.number);
@@ -574,6 +577,7 @@ static bool build_record(const struct job_request *request, struct stored_job *s
 	sha256_add(&hash, span_of(number, num_put(start->input_hash, number)));
 	sha256_end(&hash, sum);
 	memcpy(stored->digest, sum, sizeof(stored->digest));
+	/* Copy the texts, each of which must fit its field, and check the remaining sizes. */
 	return copy_text(stored->info.method, sizeof(stored->info.method),
 			 span_str(request->method->name)) &&
 	       copy_text(stored->info.caller, sizeof(stored->info.caller),
@@ -689,12 +693,12 @@ static uint64_t count_queued(const struct job_table *t)
 static bool has_queue_room(const struct job_table *t, const struct stored_job *stored,
 			   struct call_refused *why)
 {
-	uint64_t max = t->config.limits.queued_max, all = count_queued(t);
+	uint64_t queued_max = t->config.limits.queued_max, queued = count_queued(t);
 	uint64_t caller_jobs = 0;
 	uint64_t method_jobs = 0, input_bytes = 0; /* of this caller for this method */
 
-	if (all < max && stored->input_bytes == 0)
-		return true;
+	if (queued < queued_max && stored->input_bytes == 0)
+		return true; /* neither limit below can apply */
 	for (const struct live_job *j = t->jobs; j != NULL; j = j->next) {
 		if (!is_queued(j) || strcmp(j->record.info.caller, stored->info.caller) != 0)
 			continue;
@@ -704,12 +708,12 @@ static bool has_queue_room(const struct job_table *t, const struct stored_job *s
 		method_jobs++;
 		input_bytes += j->record.input_bytes;
 	}
-	if (all >= max) {
-		bool is_overflow_full = all >= 2 * max;
-		bool has_caller_used_half = caller_jobs >= max + max / 2;
-		bool has_method_used_share = method_jobs * QUEUE_SHARES >= max;
+	if (queued >= queued_max) {
+		bool is_overflow_full = queued >= 2 * queued_max;
+		bool is_caller_over_limit = caller_jobs >= queued_max + queued_max / 2;
+		bool has_method_used_share = method_jobs * QUEUE_SHARES >= queued_max;
 
-		if (is_overflow_full || has_caller_used_half || has_method_used_share)
+		if (is_overflow_full || is_caller_over_limit || has_method_used_share)
 			return refusal_set(why, CALL_BUSY,
 					   "too many jobs are queued (see job-queue)");
 	}
@@ -789,6 +793,7 @@ static struct live_job *add_job(struct job_table *t, const struct job_request *r
 	j->record.arguments = buf_span(&j->arguments);
 	buf_init(&j->input, JOB_INPUT_BYTES_MAX);
 	buf_add(&j->input, request->input);
+	/* Another thread writes the input to a file, before the job's record is stored. */
 	if (stored->input_bytes > 0) {
 		j->phase = JOB_PHASE_INPUT;
 		loop_work(t->config.loop, write_input, on_input_written, j);
@@ -896,7 +901,7 @@ static bool check_key(struct job_table *t, const struct job_request *request,
 	if (memcmp(earlier->digest, record->digest, sizeof(record->digest)) != 0)
 		return refusal_set(why, CALL_KEY_REUSED, ""); /* other arguments or input */
 	if (request->rerun_id != 0) { /* `rpc rerun` */
-		/* The same request for a rerun arrives again if its reply was lost. */
+		/* It is a duplicate only if this very request was sent again after a lost reply. */
 		*is_duplicate = earlier->rerun_id == request->rerun_id;
 		return *is_duplicate || may_rerun(&earlier->info, why);
 	}
@@ -996,28 +1001,31 @@ bool job_table_rerun(struct job_table *t, const struct caller *caller,
 {
 	struct buf input = BUF_INIT(JOB_INPUT_BYTES_MAX);
 	struct call_start start = { .count = 0 };
-	struct caller repeater = *caller;
+	struct caller rerun_caller = *caller;
 	/* request->bytes identifies the request. The lowest bit is set, since 0 means no rerun. */
 	struct job_request rerun = { .start = &start,
-				     .caller = &repeater,
+				     .caller = &rerun_caller,
 				     .rerun_id = request->bytes | 1 };
-	char key[CALL_KEY_BYTES_MAX + 1];
+	char generated_key[CALL_KEY_BYTES_MAX + 1];
 	struct stored_job original;
 	int64_t position = find_job(t, caller, request->id, &original);
 	bool is_ok;
 
 	if (position < 0)
 		return refuse_lookup(position, why);
-	/* A job without a key gets one for its reruns, so that they recognize each other. */
-	(void)snprintf(key, sizeof(key), "rerun-%s", original.info.id);
-	start.key = span_str(original.info.key[0] != '\0' ? original.info.key : key);
+	/*
+	 * All reruns of a job share its key, so that a second rerun finds the first. A job without
+	 * a key gets one that is made from its ID.
+	 */
+	(void)snprintf(generated_key, sizeof(generated_key), "rerun-%s", original.info.id);
+	start.key = span_str(original.info.key[0] != '\0' ? original.info.key : generated_key);
 	start.input_hash = original.input_hash;
 	start.method = span_str(original.info.method);
 	start.arguments = span_of(original.info.arguments, original.info.arguments_bytes);
 	for (size_t i = 0; i < start.arguments.len; i++)
 		if (start.arguments.data[i] == '\0') /* it ends an argument */
 			start.count++;
-	repeater.is_rerun = true;
+	rerun_caller.is_rerun = true;
 	rerun.owner = original.info.owner;
 	is_ok = read_input(t, &original, &input, why);
 	rerun.method = methods_find(t->config.methods, start.method);

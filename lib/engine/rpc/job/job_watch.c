@@ -149,7 +149,7 @@ static void answer_submitter(struct job_watch *w)
 	if (w->job != NULL && w->job->phase <= JOB_PHASE_ACCEPTING)
 		return; /* its first record is not durable yet */
 	if (w->job != NULL && w->job->phase == JOB_PHASE_WAITING && relies_on_call(w))
-		return;
+		return; /* the call that holds its key may yet be withdrawn */
 	w->awaits_acceptance = false;
 	/* This is the last callback, unless the submitter goes on to follow the job. */
 	w->is_released = w->is_rejected || w->calls.on_end == NULL;
@@ -168,40 +168,41 @@ static void answer_submitter(struct job_watch *w)
  * Pass a subscriber the output that it has not seen yet, until it pauses or this pass has done
  * enough work. Return whether all output so far has been delivered.
  */
-static bool deliver_output(struct job_watch *w)
+static bool deliver_output(struct job_watch *watch)
 {
-	const struct job_cursor from = w->at;
-	char *room;
+	const struct job_cursor pass_start = watch->at;
+	char *piece;
 	size_t size = 1; /* of the latest piece; 0 at the end of the file */
 	int stream;
 
-	if (w->job == NULL && w->info.output_bytes == 0)
+	if (watch->job == NULL && watch->info.output_bytes == 0)
 		return true; /* the job has ended without saved output */
-	if (w->job != NULL && w->job->record.is_direct)
+	if (watch->job != NULL && watch->job->record.is_direct)
 		return true; /* a direct job has no output file */
-	if (w->fd < 0)
-		w->fd = job_spool_open(w->table->spool_fd, w->info.id, JOB_FILE_OUTPUT, O_RDONLY);
-	if (w->fd < 0)
+	if (watch->fd < 0)
+		watch->fd = job_spool_open(watch->table->spool_fd, watch->info.id, JOB_FILE_OUTPUT,
+					   O_RDONLY);
+	if (watch->fd < 0)
 		return true; /* the file does not exist yet, has been deleted, or is unreadable */
-	room = mem_alloc(JOB_OUTPUT_PIECE_BYTES);
-	while (size > 0 && !w->is_paused && !w->is_released) {
-		uint64_t offset = w->at.bytes;
+	piece = mem_alloc(JOB_OUTPUT_PIECE_BYTES);
+	while (size > 0 && !watch->is_paused && !watch->is_released) {
+		uint64_t offset = watch->at.bytes;
 		size_t skip;
 
-		if (w->at.pieces - from.pieces >= PASS_PIECES_MAX ||
-		    offset - from.bytes >= PASS_BYTES_MAX) {
-			job_table_wake(w->table, JOB_WAKE_NOW); /* continue in the next pass */
+		if (watch->at.pieces - pass_start.pieces >= PASS_PIECES_MAX ||
+		    offset - pass_start.bytes >= PASS_BYTES_MAX) {
+			job_table_wake(watch->table, JOB_WAKE_NOW); /* continue in the next pass */
 			break;
 		}
-		size = job_spool_read_piece(w->fd, &w->at, &stream, room);
+		size = job_spool_read_piece(watch->fd, &watch->at, &stream, piece);
 		/* The subscriber wants only the output from start_offset on. */
-		if (size == 0 || w->at.bytes <= w->start_offset)
+		if (size == 0 || watch->at.bytes <= watch->start_offset)
 			continue;
-		skip = offset < w->start_offset ? (size_t)(w->start_offset - offset) : 0;
-		w->is_paused = !w->calls.on_output(w->calls.arg, stream,
-						   span_of(room + skip, size - skip));
+		skip = offset < watch->start_offset ? (size_t)(watch->start_offset - offset) : 0;
+		watch->is_paused = !watch->calls.on_output(watch->calls.arg, stream,
+							   span_of(piece + skip, size - skip));
 	}
-	mem_free(room);
+	mem_free(piece);
 	return size == 0;
 }
 
@@ -265,7 +266,7 @@ bool job_watch_advance_all(struct job_table *t)
 			w->calls.on_refused(w->calls.arg,
 					    &(struct call_refused){ .why = CALL_LEAVING });
 		}
-		if (!w->is_released && w->is_stale) {
+		if (!w->is_released && w->is_stale) { /* the job runs again, with new output */
 			w->is_released = true;
 			w->calls.on_restart(w->calls.arg);
 		}

@@ -75,6 +75,7 @@ static void put_result(struct wire_writer *w, const struct job_info *info)
 	wire_put_u64(w, info->dropped_bytes);
 }
 
+/* Read what put_result has written. Only a job that has ended has fields after started_ms. */
 static void get_result(struct wire *w, struct job_info *info)
 {
 	uint8_t version = wire_u8(w), state = wire_u8(w);
@@ -154,35 +155,35 @@ static void get_command(struct wire *w, struct stored_job *stored)
 int stored_job_decode(struct span bytes, struct stored_job *out)
 {
 	struct wire w = wire_reader(bytes);
-	struct stored_job r = { .count = 0 };
+	struct stored_job job = { .count = 0 };
 	struct span digest, arguments;
 
-	get_result(&w, &r.info);
-	get_text(&w, r.info.id, sizeof(r.info.id));
-	get_text(&w, r.info.method, sizeof(r.info.method));
-	get_text(&w, r.info.caller, sizeof(r.info.caller));
-	get_text(&w, r.info.key, sizeof(r.info.key));
-	get_text(&w, r.info.delivery, sizeof(r.info.delivery));
-	get_text(&w, r.info.event, sizeof(r.info.event));
-	arguments = wire_bytes(&w, sizeof(r.info.arguments));
-	r.input_bytes = wire_u64(&w);
-	r.info.submitted_ms = wire_u64(&w);
-	digest = wire_raw(&w, sizeof(r.digest));
-	get_text(&w, r.info.owner, sizeof(r.info.owner));
-	r.input_hash = wire_u64(&w);
-	r.rerun_id = wire_u64(&w);
-	r.is_keyed_call = wire_bool(&w);
-	r.lacks_input = wire_bool(&w);
-	r.is_direct = wire_bool(&w);
+	get_result(&w, &job.info);
+	get_text(&w, job.info.id, sizeof(job.info.id));
+	get_text(&w, job.info.method, sizeof(job.info.method));
+	get_text(&w, job.info.caller, sizeof(job.info.caller));
+	get_text(&w, job.info.key, sizeof(job.info.key));
+	get_text(&w, job.info.delivery, sizeof(job.info.delivery));
+	get_text(&w, job.info.event, sizeof(job.info.event));
+	arguments = wire_bytes(&w, sizeof(job.info.arguments));
+	job.input_bytes = wire_u64(&w);
+	job.info.submitted_ms = wire_u64(&w);
+	digest = wire_raw(&w, sizeof(job.digest));
+	get_text(&w, job.info.owner, sizeof(job.info.owner));
+	job.input_hash = wire_u64(&w);
+	job.rerun_id = wire_u64(&w);
+	job.is_keyed_call = wire_bool(&w);
+	job.lacks_input = wire_bool(&w);
+	job.is_direct = wire_bool(&w);
 	/* Only a job that may still have to be started has the fields of its command. */
-	if (!job_state_is_final(r.info.state) && !r.is_direct)
-		get_command(&w, &r);
-	if (wire_done(&w) < 0 || !job_id_is_valid(span_str(r.info.id)))
+	if (!job_state_is_final(job.info.state) && !job.is_direct)
+		get_command(&w, &job);
+	if (wire_done(&w) < 0 || !job_id_is_valid(span_str(job.info.id)))
 		return -EBADMSG;
-	memcpy(r.digest, digest.data, sizeof(r.digest));
-	memcpy(r.info.arguments, arguments.data, arguments.len);
-	r.info.arguments_bytes = arguments.len;
-	*out = r;
+	memcpy(job.digest, digest.data, sizeof(job.digest));
+	memcpy(job.info.arguments, arguments.data, arguments.len);
+	job.info.arguments_bytes = arguments.len;
+	*out = job;
 	return 0;
 }
 
@@ -205,7 +206,7 @@ int job_result_decode(struct span bytes, struct job_info *info)
 	while (zeros < bytes.len && bytes.data[zeros] == '\0')
 		zeros++;
 	if (zeros == bytes.len)
-		return -ENODATA;
+		return -ENODATA; /* no result has been written yet */
 	if (bytes.len != JOB_RESULT_BYTES)
 		return -EBADMSG;
 	/* The last four bytes are the checksum of the others. */
