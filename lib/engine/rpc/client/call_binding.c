@@ -19,7 +19,7 @@
 enum exit_code call_binding_bind(struct call_binding *b, const struct call_client *client)
 {
 	struct span server = call_client_server_id(client);
-	char text[LIMIT_ERR_BYTES];
+	char text[LIMIT_ERR_BYTES]; /* describes the scope; it is filled in below */
 	const struct key_place place = { .identity = call_client_scope(client),
 					 .description = text,
 					 .kept_ms = call_client_hello(client)->retention_ms };
@@ -27,7 +27,10 @@ enum exit_code call_binding_bind(struct call_binding *b, const struct call_clien
 
 	if (span_equal(place.identity, span_of(b->scope, sizeof(b->scope))))
 		return EXIT_YES; /* an earlier attempt has bound the key to this scope */
-	/* Drop a binding to another scope. A call that may have started never changes its scope. */
+	/*
+	 * Undo any binding to another scope. That is safe, because a call that may have started is
+	 * never sent to another scope.
+	 */
 	call_binding_cancel(b);
 	if (!key_binding_init(&b->by_server, b->key, "rpc %s on %.*s", b->method, (int)server.len,
 			      server.data))

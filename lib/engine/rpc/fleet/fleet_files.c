@@ -144,7 +144,8 @@ static int set_aside(int dir_fd, const char *host, struct err *err)
 
 	if (has_old < 0)
 		return has_old;
-	if (has_current == 0 || has_old > 0) /* no complete set, or the .old set is kept */
+	/* Without NAME.out, the other files are leftovers. An .old set is never replaced. */
+	if (has_current == 0 || has_old > 0)
 		return remove_files(dir_fd, host, suffixes, err);
 	for (int i = STATUS_FILE; i >= OUT_FILE; i--)
 		if (renameat(dir_fd, fleet_files_name(host, suffixes[i], from), dir_fd,
@@ -208,7 +209,7 @@ int fleet_files_finish(struct fleet_files *f, int dir_fd, const struct fleet_hos
 	bool is_truncated = f->is_truncated || f->has_write_failed || h->is_truncated;
 	/* The old files may be the only complete copy of the output that was replayed. */
 	bool is_partial_replay = h->is_replayed && is_truncated;
-	int fd, closed, r = fleet_files_close(f, err);
+	int fd, close_error, r = fleet_files_close(f, err);
 
 	/* A host without output or an exit status keeps no empty files. */
 	if (r == 0 && f->sizes[0] + f->sizes[1] == 0 && !h->has_exited)
@@ -218,6 +219,7 @@ int fleet_files_finish(struct fleet_files *f, int dir_fd, const struct fleet_hos
 		r = remove_files(dir_fd, h->name, old_suffixes, err);
 	if (r < 0)
 		return r;
+	/* The status file has one line: the state, the exit status or "-", and the reason. */
 	if (h->has_exited)
 		(void)snprintf(code, sizeof(code), "%u", (unsigned)h->code);
 	(void)snprintf(line, sizeof(line), "%s\t%s\t%s%s%s\n", fleet_host_state_name(h->state),
@@ -227,8 +229,8 @@ int fleet_files_finish(struct fleet_files *f, int dir_fd, const struct fleet_hos
 	if (fd < 0)
 		return fd;
 	r = fd_write(fd, span_str(line));
-	closed = fd_close(fd);
+	close_error = fd_close(fd);
 	if (r < 0)
 		return err_set_errno(err, r);
-	return closed < 0 ? err_set_errno(err, closed) : 0;
+	return close_error < 0 ? err_set_errno(err, close_error) : 0;
 }

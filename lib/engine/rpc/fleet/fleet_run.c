@@ -106,28 +106,28 @@ static bool bind_key(struct task *t, const struct call_client *client)
 static bool approve(void *arg, const struct call_client *client)
 {
 	struct span server_id = call_client_server_id(client);
-	struct task *t = arg;
-	struct run *r = t->run;
-	const uint64_t *first_host = map_find(&r->servers, server_id);
+	struct task *task = arg;
+	struct run *run = task->run;
+	const uint64_t *first_host = map_find(&run->servers, server_id);
 
 	/* After a signal, only a command that may have started is followed up. */
-	if (r->result.signal_number != 0 && !retry_may_have_started(t->retry)) {
-		t->is_withdrawn = true;
+	if (run->result.signal_number != 0 && !retry_may_have_started(task->retry)) {
+		task->is_withdrawn = true;
 		return false;
 	}
 	/* This is a retry, and the name no longer leads to the server of the first attempt. */
-	if (t->has_server && (first_host == NULL || *first_host != t->index)) {
-		t->has_other_server = true;
+	if (task->has_server && (first_host == NULL || *first_host != task->index)) {
+		task->has_other_server = true;
 		return false;
 	}
 	/* Another name in the list has already reached this server. */
-	if (!t->has_server && first_host != NULL) {
-		t->duplicate_of = r->config->hosts[*first_host].name;
+	if (!task->has_server && first_host != NULL) {
+		task->duplicate_of = run->config->hosts[*first_host].name;
 		return false;
 	}
-	(void)map_add(&r->servers, server_id, t->index); /* a retry finds its own entry */
-	t->has_server = true;
-	return bind_key(t, client);
+	(void)map_add(&run->servers, server_id, task->index); /* a retry finds its own entry */
+	task->has_server = true;
+	return bind_key(task, client);
 }
 
 /* Send as much of the input as the call accepts now, and then its end. A lookup has no input. */
@@ -191,60 +191,63 @@ static void end_host(struct task *t)
  * If a lookup has found that the command still has to run on a host, schedule that for a later
  * phase and return true. That is so if the key is unused there, or if the earlier call has failed.
  */
-static bool defer_host(struct task *t, const struct retry_result *result)
+static bool defer_host(struct task *task, const struct retry_result *result)
 {
-	const struct fleet_run_config *c = t->run->config;
-	struct fleet_host *h = &c->hosts[t->index];
+	const struct fleet_run_config *c = task->run->config;
+	struct fleet_host *h = &c->hosts[task->index];
 	bool is_unused = result->refusal == CALL_KEY_UNUSED;
 
-	if (t->phase != PHASE_LOOKUP)
+	if (task->phase != PHASE_LOOKUP)
 		return false;
 	/* Record the result. An earlier failure stands if the run stops before the rerun. */
 	if (!is_unused)
 		fleet_host_set_result(h, result);
 	if (!is_unused && result->refusal != CALL_KEY_FAILED)
 		return false; /* the lookup's result is final */
-	fleet_output_pause(c->output, t->index);
-	release_host(t, is_unused ? PHASE_FIRST_RUN : PHASE_RERUN);
+	fleet_output_pause(c->output, task->index);
+	release_host(task, is_unused ? PHASE_FIRST_RUN : PHASE_RERUN);
 	return true;
 }
 
 /* Record the result of a lookup or a call to one host, and free the host's slot. */
 static void on_end(void *arg, const struct retry_result *result)
 {
-	struct task *t = arg;
-	const struct fleet_run_config *c = t->run->config;
-	struct fleet_host *h = &c->hosts[t->index];
+	struct task *task = arg;
+	const struct fleet_run_config *c = task->run->config;
+	struct fleet_host *host = &c->hosts[task->index];
 
-	t->retry = NULL;
+	task->retry = NULL;
 	/*
 	 * The call was canceled before the command could start, as after a signal. The host keeps
 	 * its state: not started, or an earlier failure.
 	 */
-	if (t->is_withdrawn) {
-		end_host(t);
+	if (task->is_withdrawn) {
+		end_host(task);
 		return;
 	}
 	/* Inside a step of `once`, the key stays bound if the command may have taken effect. */
-	t->keeps_binding = t->phase != PHASE_LOOKUP && !result->is_repeatable;
-	if (defer_host(t, result))
+	task->keeps_binding = task->phase != PHASE_LOOKUP && !result->is_repeatable;
+	if (defer_host(task, result))
 		return;
-	fleet_host_set_result(h, result);
-	/* A lookup was cut off during its replay, and the command has then run again. */
-	if (t->has_lookup_output && t->phase != PHASE_LOOKUP && result->is_completed)
-		h->is_mixed = h->is_truncated = true;
+	fleet_host_set_result(host, result);
+	/*
+	 * A lookup has printed a part of an earlier run's output, and the command has now run
+	 * again, so the output comes from two runs.
+	 */
+	if (task->has_lookup_output && task->phase != PHASE_LOOKUP && result->is_completed)
+		host->is_mixed = host->is_truncated = true;
 	/* If `approve` has refused to send the call, report its reason instead. */
-	if (t->duplicate_of != NULL) {
-		h->state = FLEET_FAILED;
-		h->is_duplicate = true;
-		(void)err_set(&h->reason, 0,
+	if (task->duplicate_of != NULL) {
+		host->state = FLEET_FAILED;
+		host->is_duplicate = true;
+		(void)err_set(&host->reason, 0,
 			      "not called, because it identifies itself as the same server as %s",
-			      t->duplicate_of);
-	} else if (t->has_other_server) {
-		(void)err_set(&h->reason, 0,
+			      task->duplicate_of);
+	} else if (task->has_other_server) {
+		(void)err_set(&host->reason, 0,
 			      "not retried, because the name now leads to another server");
 	}
-	end_host(t);
+	end_host(task);
 }
 
 /* Start the lookup or the call, whichever the phase of the host requires. */
@@ -311,33 +314,34 @@ static bool find_next_host(struct run *r)
 /*
  * Return whether to start another host now, and select it. Record the reason if the run must stop.
  */
-static bool may_start_host(struct run *r)
+static bool may_start_host(struct run *run)
 {
-	const struct fleet_run_config *c = r->config;
-	bool is_late = c->due_ms > 0 && loop_now_ms(c->loop) >= c->due_ms;
-	bool has_lost_output = fleet_output_has_failed(c->output);
+	const struct fleet_run_config *config = run->config;
+	bool is_late = config->due_ms > 0 && loop_now_ms(config->loop) >= config->due_ms;
+	bool has_lost_output = fleet_output_has_failed(config->output);
 
-	/* This sets r->next_host. */
-	if (!find_next_host(r))
+	/* This sets run->next_host. */
+	if (!find_next_host(run))
 		return false;
 	if (has_lost_output)
-		stop_starting(r, FLEET_STOP_OUTPUT);
+		stop_starting(run, FLEET_STOP_OUTPUT);
 	if (is_late)
-		stop_starting(r, FLEET_STOP_DEADLINE);
+		stop_starting(run, FLEET_STOP_DEADLINE);
 	if (has_lost_output || is_late)
 		return false;
-	if (r->result.signal_number != 0)
+	if (run->result.signal_number != 0)
 		return false;
-	if (r->result.binding_code != EXIT_YES)
+	if (run->result.binding_code != EXIT_YES)
 		return false; /* the enclosing step of `once` has refused the key */
-	if (r->phase == PHASE_LOOKUP) /* lookups start nothing, and the summary needs them all */
-		return r->running < c->jobs;
-	if (c->failures_max > 0 && r->failures >= c->failures_max)
-		stop_starting(r, FLEET_STOP_FAILURES);
+	if (run->phase == PHASE_LOOKUP) /* lookups start nothing, and the summary needs them all */
+		return run->running < config->jobs;
+	if (config->failures_max > 0 && run->failures >= config->failures_max)
+		stop_starting(run, FLEET_STOP_FAILURES);
 	/* A host of the next batch waits until the current batch has ended. */
-	if (c->batch > 0 && r->next_host / c->batch != r->last_started / c->batch && r->running > 0)
+	if (config->batch > 0 &&
+	    run->next_host / config->batch != run->last_started / config->batch && run->running > 0)
 		return false;
-	return r->result.stop == FLEET_STOP_NONE && r->running < c->jobs;
+	return run->result.stop == FLEET_STOP_NONE && run->running < config->jobs;
 }
 
 /* Close the connections of hosts that have ended, so that only the window needs descriptors. */

@@ -36,18 +36,18 @@ struct totals {
 
 static struct totals count_hosts(const struct fleet_run_config *run)
 {
-	struct totals t = { .replayed = 0 };
+	struct totals totals = { .replayed = 0 };
 
 	for (const struct fleet_host *h = run->hosts; h < run->hosts + run->count; h++) {
-		t.hosts[h->state]++;
-		t.replayed += h->is_replayed;
-		t.held += h->is_held;
-		t.duplicates += h->is_duplicate;
-		t.done_earlier += h->is_replayed && !h->was_called;
-		t.crashed += h->unknown_job[0] != '\0';
-		t.keys_reused += h->is_key_reused;
+		totals.hosts[h->state]++;
+		totals.replayed += h->is_replayed;
+		totals.held += h->is_held;
+		totals.duplicates += h->is_duplicate;
+		totals.done_earlier += h->is_replayed && !h->was_called;
+		totals.crashed += h->unknown_job[0] != '\0';
+		totals.keys_reused += h->is_key_reused;
 	}
-	return t;
+	return totals;
 }
 
 static const char *describe_stop(enum fleet_stop stop)
@@ -86,26 +86,26 @@ static void add_names(struct buf *text, const struct fleet_run_config *run, enum
 }
 
 /* Advise the user on the hosts that need attention, and warn if nothing ran at all. */
-static void print_hints(const struct fleet_run_config *run, const struct totals *t)
+static void print_hints(const struct fleet_run_config *run, const struct totals *totals)
 {
 	bool has_key = run->key[0] != '\0';
 	bool has_other_unknown;
 
-	if (t->keys_reused > 0)
+	if (totals->keys_reused > 0)
 		log_hint("repeat the original arguments and input, or choose a new --id");
-	if (t->held > 0) /* these were not called */
+	if (totals->held > 0) /* these were not called */
 		log_hint("check the hosts that the list marks as unknown; then delete their lines, "
 			 "or leave only their names to run the command there");
 	/* The hosts that are held or have a crashed job get their own hints. */
-	has_other_unknown = t->hosts[FLEET_UNKNOWN] > t->held + t->crashed;
+	has_other_unknown = totals->hosts[FLEET_UNKNOWN] > totals->held + totals->crashed;
 	if (has_other_unknown && has_key)
 		log_hint("run again with --id %s to collect the unknown results",
 			 HINT_WORD(run->key));
 	else if (has_other_unknown)
 		log_hint("the command may have run on the unknown hosts; check them first");
-	if (t->crashed > 0)
+	if (totals->crashed > 0)
 		log_hint("resolve each job below, and then repeat this run with the same key");
-	if (t->done_earlier == run->count)
+	if (totals->done_earlier == run->count)
 		log_warning_hint(LOG_TEXT("nothing ran: every host has replayed its stored result "
 					  "for the key %s",
 					  run->key),
@@ -116,7 +116,7 @@ void fleet_summary_print(const struct fleet_run_config *run, enum fleet_stop sto
 			 bool has_retry_file)
 {
 	struct buf text = BUF_INIT(HOSTS_FILE_BYTES_MAX);
-	const struct totals t = count_hosts(run);
+	const struct totals totals = count_hosts(run);
 	const char *separator = ":";
 	int r;
 
@@ -124,49 +124,50 @@ void fleet_summary_print(const struct fleet_run_config *run, enum fleet_stop sto
 		log_error("stopped: %s", describe_stop(stop));
 	/* Name the hosts of each unsuccessful state, and then give the counts of all states. */
 	for (enum fleet_state s = FLEET_FAILED; s <= FLEET_NOT_STARTED; s++)
-		if (t.hosts[s] > 0)
+		if (totals.hosts[s] > 0)
 			add_names(&text, run, s, has_retry_file ? NAMED_MAX : SIZE_MAX);
 	buf_addf(&text, "rpc: %zu host%s", run->count, num_plural(run->count));
 	for (enum fleet_state s = FLEET_SUCCEEDED; s <= FLEET_NOT_STARTED; s++) {
-		if (t.hosts[s] == 0 && s != FLEET_SUCCEEDED)
+		if (totals.hosts[s] == 0 && s != FLEET_SUCCEEDED)
 			continue;
-		buf_addf(&text, "%s %zu %s", separator, t.hosts[s], fleet_host_state_name(s));
+		buf_addf(&text, "%s %zu %s", separator, totals.hosts[s], fleet_host_state_name(s));
 		separator = ",";
 	}
-	if (t.replayed > 0)
-		buf_addf(&text, " (%zu stored result%s)", t.replayed, num_plural(t.replayed));
+	if (totals.replayed > 0)
+		buf_addf(&text, " (%zu stored result%s)", totals.replayed,
+			 num_plural(totals.replayed));
 	buf_add_char(&text, '\n');
 	r = fd_write(STDERR_FILENO, buf_span(&text));
 	buf_release(&text);
 	if (r == 0)
-		print_hints(run, &t);
+		print_hints(run, &totals);
 }
 
 enum exit_code fleet_summary_status(const struct fleet_run_config *run)
 {
-	const struct totals t = count_hosts(run);
+	const struct totals totals = count_hosts(run);
 
-	if (t.hosts[FLEET_SUCCEEDED] == run->count)
+	if (totals.hosts[FLEET_SUCCEEDED] == run->count)
 		return EXIT_YES;
-	if (t.hosts[FLEET_UNKNOWN] > 0)
+	if (totals.hosts[FLEET_UNKNOWN] > 0)
 		return EXIT_UNKNOWN;
-	if (t.keys_reused > 0)
+	if (totals.keys_reused > 0)
 		return EXIT_KEY_REUSED;
-	return t.hosts[FLEET_SUCCEEDED] > 0 ? EXIT_MIXED : EXIT_NO;
+	return totals.hosts[FLEET_SUCCEEDED] > 0 ? EXIT_MIXED : EXIT_NO;
 }
 
 /* Append the text of the retry file: advice in comments, and a line for each unsuccessful host. */
 static void add_retry_list(struct buf *text, const struct fleet_run_config *run)
 {
-	const struct totals t = count_hosts(run);
+	const struct totals totals = count_hosts(run);
 
-	if (t.hosts[FLEET_SUCCEEDED] < run->count && run->key[0] != '\0')
+	if (totals.hosts[FLEET_SUCCEEDED] < run->count && run->key[0] != '\0')
 		buf_add_str(text,
 			    "# Use the same --id: an earlier run may have reached these hosts.\n");
-	if (t.held > 0 || (t.hosts[FLEET_UNKNOWN] > 0 && !run->is_resumable))
+	if (totals.held > 0 || (totals.hosts[FLEET_UNKNOWN] > 0 && !run->is_resumable))
 		buf_add_str(text,
 			    "# Unknown hosts are commented out: the command may have run there.\n");
-	if (t.duplicates > 0)
+	if (totals.duplicates > 0)
 		buf_add_str(
 			text,
 			"# Delete second names of a server, or it may run the command twice.\n");

@@ -29,6 +29,7 @@ bool admit_call(const struct method *method, const struct call_start *start,
 	if (conditions_check_arguments(method->arguments, start->arguments, start->count, reason) <
 	    0)
 		return refusal_set(why, CALL_DENIED, reason->text);
+	/* An earlier attempt may have run, and neither a key nor the method makes a repeat safe. */
 	if (start->is_repeated && start->key.len == 0 && !method->is_idempotent)
 		return refusal_set(why, CALL_NOT_REPEATABLE, "");
 	if (method->is_user_missing)

@@ -86,22 +86,22 @@ int method_add_variable(struct method *m, const char *name, struct err *err)
 int method_add_grant(struct method *m, const char *who, bool is_operator, struct err *err)
 {
 	struct method_grant grant = { .kind = CALLER_USER };
-	struct span s = span_str(who);
+	struct span text = span_str(who);
 	uint64_t uid;
 
 	if (m->grant_count == METHOD_ALLOWED_MAX)
 		return err_set(err, -EINVAL, "more than %d allow and operator keys",
 			       METHOD_ALLOWED_MAX);
-	if (span_starts(s, SPAN_LITERAL("cert:")) && s.len > strlen("cert:")) {
+	if (span_starts(text, SPAN_LITERAL("cert:")) && text.len > strlen("cert:")) {
 		grant = (struct method_grant){ .kind = CALLER_CERTIFICATE, .name = who };
-	} else if (span_starts(s, SPAN_LITERAL("key:")) && s.len > strlen("key:")) {
+	} else if (span_starts(text, SPAN_LITERAL("key:")) && text.len > strlen("key:")) {
 		grant = (struct method_grant){ .kind = CALLER_KEY, .name = who };
-	} else if (span_starts(s, SPAN_LITERAL("uid:")) &&
-		   num_parse(span_from(s, strlen("uid:")), 0, UINT32_MAX - 1, &uid) == 0) {
+	} else if (span_starts(text, SPAN_LITERAL("uid:")) &&
+		   num_parse(span_from(text, strlen("uid:")), 0, UINT32_MAX - 1, &uid) == 0) {
 		grant.uid = (uint32_t)uid;
 	} else {
 		const char *name =
-			span_starts(s, SPAN_LITERAL("user:")) ? who + strlen("user:") : who;
+			span_starts(text, SPAN_LITERAL("user:")) ? who + strlen("user:") : who;
 		int r;
 
 		if (name[0] == '\0' || strchr(name, ':') != NULL)
@@ -115,7 +115,7 @@ int method_add_grant(struct method *m, const char *who, bool is_operator, struct
 					 m->name, name),
 				"remove it; for a remote caller, use key:NAME or cert:NAME");
 		if (r <= 0)
-			return r;
+			return r; /* add no grant; an unknown user is not an error */
 	}
 	grant.is_operator = is_operator;
 	m->grants[m->grant_count++] = grant;

@@ -247,7 +247,7 @@ static void refuse(struct pending_connection *p, bool is_http)
 	buf_release(&out);
 	stream_end(p->stream);
 	requires_tls = p->acceptor->config.tls != NULL && !p->is_unix;
-	if (requires_tls && stream_tls(p->stream) == NULL)
+	if (requires_tls && stream_tls(p->stream) == NULL) /* the client has used plain text */
 		report_tls_failure(p, TLS_PLAINTEXT_REASON);
 	else
 		report(p, is_busy ? audit_refusal : audit_auth_failure, "caller refused", text);
@@ -360,34 +360,37 @@ static void on_event(void *arg, unsigned events)
  * Authenticate the caller if that needs no TLS handshake, and count the connection against its
  * source, which is a local user or a network.
  */
-static void identify(struct pending_connection *p)
+static void identify(struct pending_connection *pending)
 {
-	struct acceptor *a = p->acceptor;
+	struct acceptor *a = pending->acceptor;
 	bool is_authenticated;
 	uint64_t source;
 
-	if (p->is_unix) {
-		int r = authenticate_unix_peer(&a->authenticator, stream_fd(p->stream), &p->caller);
+	if (pending->is_unix) {
+		int r = authenticate_unix_peer(&a->authenticator, stream_fd(pending->stream),
+					       &pending->caller);
 
 		is_authenticated = r == 0;
-		p->has_user_lookup_failed = r == -EAGAIN;
+		pending->has_user_lookup_failed = r == -EAGAIN;
 	} else {
 		is_authenticated = a->config.tls == NULL &&
-				   authenticate_anonymous(&a->authenticator, &p->caller);
+				   authenticate_anonymous(&a->authenticator, &pending->caller);
 	}
-	/* Local users are numbered down from UINT64_MAX, which avoids all unicast networks. */
-	source = p->is_unix ? ~(uint64_t)p->caller.uid : address_network(&p->caller.address);
-	/* For --per-peer, all loopback TCP clients keep the source 0. */
-	if (p->is_unix || !p->is_same_host)
-		p->caller.source = source;
+	/* A local user's source is the complement of the UID, which is no unicast network. */
+	source = pending->is_unix ? ~(uint64_t)pending->caller.uid
+				  : address_network(&pending->caller.address);
+	/* Leave the source 0 for loopback TCP clients, so that --per-peer counts them together. */
+	if (pending->is_unix || !pending->is_same_host)
+		pending->caller.source = source;
 	/* Connections that are not admitted yet are counted by a hash of their source. */
-	p->bucket = xxh3(span_of(&source, sizeof(source)), 0) % BUCKETS;
-	a->buckets[p->bucket]++;
+	pending->bucket = xxh3(span_of(&source, sizeof(source)), 0) % BUCKETS;
+	a->buckets[pending->bucket]++;
 	a->unadmitted++;
 	if (is_authenticated)
-		admit(p);
+		admit(pending);
 }
 
+/* Begin to serve a new connection. fd is a negative errno if accepting one has failed. */
 static void on_connection(void *arg, int fd, const struct address *from)
 {
 	struct acceptor *a = arg;

@@ -169,28 +169,30 @@ static bool has_same_caller(const struct job_call *a, const struct job_call *b)
 }
 
 /*
- * Return whether the incomplete submissions hold at most max bytes: those of call's caller if
- * of_caller is set, or else all. While they hold more, refuse the stalled ones to make room.
+ * Make room for the submission `call`, and return whether the incomplete submissions now hold at
+ * most max bytes. With of_caller, only those of the same caller count. While they hold more, refuse
+ * any other submission that has been incomplete for STALLED_MS.
  */
 static bool fit_uploads(const struct job_call *call, bool of_caller, size_t max)
 {
 	const struct rpc_server *s = call->owner->server;
 	size_t total = 0;
 
-	for (const struct job_upload *u = s->uploads; u != NULL; u = u->next)
-		if (!of_caller || has_same_caller(u->call, call))
-			total += u->bytes;
-	for (struct job_upload *next, *u = s->uploads; u != NULL && total > max; u = next) {
-		next = u->next;
-		if (u->call == call)
+	for (const struct job_upload *upload = s->uploads; upload != NULL; upload = upload->next)
+		if (!of_caller || has_same_caller(upload->call, call))
+			total += upload->bytes;
+	for (struct job_upload *next, *upload = s->uploads; upload != NULL && total > max;
+	     upload = next) {
+		next = upload->next;
+		if (upload->call == call)
 			continue; /* this one needs the room */
-		if (of_caller && !has_same_caller(u->call, call))
+		if (of_caller && !has_same_caller(upload->call, call))
 			continue;
-		if (loop_now_ms(s->loop) < u->listed_ms + STALLED_MS)
+		if (loop_now_ms(s->loop) < upload->listed_ms + STALLED_MS)
 			continue; /* it has not stalled yet */
-		total -= u->bytes;
+		total -= upload->bytes;
 		refuse_submission(
-			u->call, CALL_BUSY,
+			upload->call, CALL_BUSY,
 			SPAN_LITERAL("the input was too slow, and other jobs need the memory"));
 	}
 	return total <= max;

@@ -208,31 +208,31 @@ static void send_state(struct reply *r, const struct job_info *job)
 }
 
 /* Send the rest of the output, followed by the reason if it is incomplete or the command failed. */
-static void send_result(struct reply *r, const struct job_info *job)
+static void send_result(struct reply *reply, const struct job_info *job)
 {
 	struct err state;
 	unsigned status = describe_job(job, &state);
-	bool is_incomplete = r->is_truncated || job->end.is_cut;
+	bool is_incomplete = reply->is_truncated || job->end.is_cut;
 
 	if (is_incomplete)
-		buf_add_str(&r->held, "\nrpc: the output was truncated\n");
-	else if (status != 200 && r->lacks_final_newline)
-		buf_add_char(&r->held, '\n');
+		buf_add_str(&reply->held, "\nrpc: the output was truncated\n");
+	else if (status != 200 && reply->lacks_final_newline)
+		buf_add_char(&reply->held, '\n');
 	if (status != 200)
-		buf_addf(&r->held, "rpc: %s\n", state.text);
+		buf_addf(&reply->held, "rpc: %s\n", state.text);
 	else if (is_incomplete)
-		status = 500;
-	if (!r->is_streaming) {
-		set_headers(r, job);
-		http_reply_buf(r->request, status, text_type, &r->held);
+		status = 500; /* the command has succeeded, but 200 promises all output */
+	if (!reply->is_streaming) {
+		set_headers(reply, job);
+		http_reply_buf(reply->request, status, text_type, &reply->held);
 		return;
 	}
-	send_piece(r, buf_span(&r->held));
+	send_piece(reply, buf_span(&reply->held));
 	/* The stream has begun with status 200, so only an abort can still signal a failure. */
 	if (status == 200)
-		http_stream_end(r->request);
+		http_stream_end(reply->request);
 	else
-		http_stream_abort(r->request);
+		http_stream_abort(reply->request);
 }
 
 static void on_end(void *arg, const struct job_info *job)

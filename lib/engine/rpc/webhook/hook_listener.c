@@ -87,40 +87,41 @@ static struct span find_header(const void *request, const char *name)
 static bool authenticate(struct hook_listener *l, struct http_request *request,
 			 const struct hook_route *route, struct hook_sender *sender_out)
 {
-	const struct signature_request seen = { .header = find_header,
-						.arg = request,
-						.body = request->body,
-						.now_s = clock_wall_ms() / 1000 };
-	enum signature_verdict best = SIGNATURE_ABSENT;
+	const struct signature_request received = { .header = find_header,
+						    .arg = request,
+						    .body = request->body,
+						    .now_s = clock_wall_ms() / 1000 };
+	const bool is_early_check = sender_out == NULL;
+	enum signature_verdict best_refusal = SIGNATURE_ABSENT;
 	struct err reason = { .text = "" }, err, detail;
 
 	for (size_t i = 0; i < route->secret_count; i++) {
 		const struct signature_secret *secret = &route->secrets[i];
 		enum signature_verdict verdict;
 
-		if (sender_out == NULL) {
-			verdict = signature_check_headers(secret, &seen, &err);
+		if (is_early_check) {
+			verdict = signature_check_headers(secret, &received, &err);
 		} else {
 			sender_out->scheme = secret->scheme;
 			sender_out->secret_id = secret->id;
-			verdict = signature_verify(secret, &seen, &sender_out->delivery, &err);
+			verdict = signature_verify(secret, &received, &sender_out->delivery, &err);
 		}
 		if (verdict == SIGNATURE_VALID) {
 			request->is_anonymous = false; /* anonymous requests may be evicted */
 			return true;
 		}
-		if (verdict == SIGNATURE_NEEDS_BODY && sender_out == NULL)
+		if (verdict == SIGNATURE_NEEDS_BODY && is_early_check)
 			return true;
 		/* Remember the most informative refusal, which is the greatest verdict. */
-		if (i == 0 || verdict > best) {
-			best = verdict;
+		if (i == 0 || verdict > best_refusal) {
+			best_refusal = verdict;
 			reason = err;
 		}
 	}
 	(void)err_set(&detail, 0, "%s: %s", route->method, reason.text);
 	delivery_log_reject(&l->context.log, http_peer_address(request), DELIVERY_UNAUTHENTICATED,
 			    detail.text);
-	delivery_reply_line(request, best == SIGNATURE_BAD_HEADER ? 400 : 401, reason.text);
+	delivery_reply_line(request, best_refusal == SIGNATURE_BAD_HEADER ? 400 : 401, reason.text);
 	return false;
 }
 
@@ -281,6 +282,7 @@ void hook_listener_adopt(struct hook_listener *l, struct hook_routes *routes,
 	*tls = NULL;
 	if (l->routes.first == NULL)
 		log_warning("--hook-listen has no effect, because no method has a webhook");
+	/* Unlike a signature, a token is the secret itself, so it needs TLS on a network. */
 	for (const struct hook_route *route = l->routes.first; route != NULL; route = route->next)
 		if (route->has_token && l->tls == NULL && !l->is_loopback)
 			log_warning_hint(
