@@ -80,6 +80,10 @@ void audit_free(struct audit *a)
 	mem_free(a);
 }
 
+/*
+ * Return the limiter's slot for a message: the one with this text, or else an unused one. If there
+ * is none, return the kind's last slot, which all further messages share.
+ */
 static size_t find_slot(struct audit *a, enum audit_kind kind, const char *what)
 {
 	size_t i = (size_t)kind * KIND_SLOTS, last = i + AUDIT_TEXTS_MAX;
@@ -181,8 +185,9 @@ void audit_plaintext(void *audit, const struct address *address)
 {
 	struct audit *a = audit;
 
+	/* Log each host once in a period. An unused first slot means that the period is new. */
 	if (!log_limit_is_used(a->limit, (size_t)KIND_PLAINTEXT * KIND_SLOTS))
-		a->plaintext_host_count = 0; /* a new period */
+		a->plaintext_host_count = 0;
 	for (size_t i = 0; address != NULL && i < a->plaintext_host_count; i++)
 		if (address_is_same_host(address, &a->plaintext_hosts[i]))
 			return;

@@ -130,47 +130,50 @@ static int check_value(const struct merger *m, const struct opt *o, const char *
 }
 
 /*
- * Validate one "key = value" line and record it for option o. The value replaces those of earlier
+ * Validate one "key = value" line and record it for the option. The value replaces those of earlier
  * files, except that a list accumulates. An empty value restores the default.
  */
-static int assign(struct merger *m, const struct opt *o, const struct ini_entry *entry,
+static int assign(struct merger *m, const struct opt *option, const struct ini_entry *entry,
 		  struct err *err)
 {
-	struct assignment *a = assignment_of(m, o);
+	struct assignment *assigned = assignment_of(m, option);
 	struct config_origin *origin;
 	const char *text;
 
 	/* Only a list (OPT_KIND_TEXTS) may be set twice in the same scope of one file. */
-	if (o->kind != OPT_KIND_TEXTS && a->earlier_line[m->scope] != 0)
-		return err_set(err, -EINVAL, "%s is already set on line %zu", o->name,
-			       a->earlier_line[m->scope]);
-	a->earlier_line[m->scope] = entry->line;
+	if (option->kind != OPT_KIND_TEXTS && assigned->earlier_line[m->scope] != 0)
+		return err_set(err, -EINVAL, "%s is already set on line %zu", option->name,
+			       assigned->earlier_line[m->scope]);
+	assigned->earlier_line[m->scope] = entry->line;
 	/* Forget the earlier values and their origins, unless this line adds to a list. */
-	if (o->kind != OPT_KIND_TEXTS || entry->value[0] == '\0') {
-		a->texts.count = 0;
-		a->origins = NULL;
+	if (option->kind != OPT_KIND_TEXTS || entry->value[0] == '\0') {
+		assigned->texts.count = 0;
+		assigned->origins = NULL;
 	}
 	if (entry->value[0] == '\0')
 		return 0;
-	if (o->kind == OPT_KIND_FLAG && is_no(entry->value))
+	if (option->kind == OPT_KIND_FLAG && is_no(entry->value))
 		return 0; /* like an empty value, "no" leaves a flag unset */
 	text = arena_copy(&m->result->memory, span_str(entry->value));
 	/*
 	 * check_value stores the value in a scratch copy of the settings. Put the list's earlier
 	 * values there first, so that it notices a list that becomes too long.
 	 */
-	if (o->kind == OPT_KIND_TEXTS)
-		memcpy((char *)m->scratch + o->offset, &a->texts, sizeof(a->texts));
-	if (check_value(m, o, text, err) < 0)
-		return err_wrap(err, -EINVAL, "%s = %.*s", o->name, QUOTED_BYTES,
+	if (option->kind == OPT_KIND_TEXTS)
+		memcpy((char *)m->scratch + option->offset, &assigned->texts,
+		       sizeof(assigned->texts));
+	if (check_value(m, option, text, err) < 0)
+		return err_wrap(err, -EINVAL, "%s = %.*s", option->name, QUOTED_BYTES,
 				redact_address(span_str(text)).text);
-	a->texts.items[a->texts.count++] = text;
+	assigned->texts.items[assigned->texts.count++] = text;
 	/* Remember the file and the line, for later error messages. */
 	origin = arena_alloc(&m->result->memory, 1, sizeof(*origin));
-	*origin = (struct config_origin){
-		.next = a->origins, .option = o, .text = text, .path = m->path, .line = entry->line
-	};
-	a->origins = origin;
+	*origin = (struct config_origin){ .next = assigned->origins,
+					  .option = option,
+					  .text = text,
+					  .path = m->path,
+					  .line = entry->line };
+	assigned->origins = origin;
 	return 0;
 }
 
@@ -191,7 +194,7 @@ static int assign_in_named_section(const struct merger *m, const struct ini_entr
 static int on_entry(void *arg, const struct ini_entry *entry, struct err *err)
 {
 	struct merger *m = arg;
-	const struct opt *o;
+	const struct opt *option;
 	bool is_ours; /* the key is for the running verb, not for one that shares the file */
 
 	if (entry->key == NULL)
@@ -202,15 +205,15 @@ static int on_entry(void *arg, const struct ini_entry *entry, struct err *err)
 		return -EPERM;
 	if (m->scope == SCOPE_NAMED)
 		return assign_in_named_section(m, entry, err);
-	o = find_option(m, entry->key, &is_ours);
-	if (o == NULL)
+	option = find_option(m, entry->key, &is_ours);
+	if (option == NULL)
 		return refuse_key(m, entry->key, err);
-	if (!opt_is_key(o))
+	if (!opt_is_key(option))
 		return err_set(err, -EINVAL, "%s can only be specified on the command line",
-			       o->name);
+			       option->name);
 	if (config_sections_check_value(m->result->sections, entry, err) < 0)
 		return -EINVAL;
-	return is_ours ? assign(m, o, entry, err) : 0;
+	return is_ours ? assign(m, option, entry, err) : 0;
 }
 
 static int read_source(struct merger *m, const struct ini_source *source, struct err *err)
@@ -258,8 +261,8 @@ static int check_conflicts(const struct merger *m, const struct opt *o, struct e
  */
 static int store_option(const struct merger *m, const struct opt *o, struct err *err)
 {
-	const struct assignment *a = assignment_of(m, o);
-	struct config_origin *last_origin = a->origins;
+	const struct assignment *assigned = assignment_of(m, o);
+	struct config_origin *last_origin = assigned->origins;
 	int r = check_conflicts(m, o, err);
 
 	if (r < 0)
@@ -268,16 +271,16 @@ static int store_option(const struct merger *m, const struct opt *o, struct err 
 		opt_set_add(&m->result->overridden, m->input->verb, o);
 		return 0;
 	}
-	for (size_t i = 0; i < a->texts.count; i++)
-		if (opt_store(o, m->result->values, a->texts.items[i], err) < 0)
-			return err_wrap(err, -EINVAL, "%s:%zu: %s", a->origins->path,
-					a->origins->line, o->name);
+	for (size_t i = 0; i < assigned->texts.count; i++)
+		if (opt_store(o, m->result->values, assigned->texts.items[i], err) < 0)
+			return err_wrap(err, -EINVAL, "%s:%zu: %s", assigned->origins->path,
+					assigned->origins->line, o->name);
 	opt_set_add(&m->result->from_file, m->input->verb, o);
 	/* Put this option's list of origins (file and line) in front of the result's list. */
 	while (last_origin->next != NULL)
 		last_origin = last_origin->next;
 	last_origin->next = m->result->origins;
-	m->result->origins = a->origins;
+	m->result->origins = assigned->origins;
 	return 0;
 }
 

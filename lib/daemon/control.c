@@ -145,7 +145,7 @@ static void read_request(void *arg)
 	loop_turn_cancel(&c->turn);
 	/* The request is usually complete at once, so the poll is created only when needed. */
 	if (r == -EAGAIN && c->poll == NULL)
-		c->poll = loop_poll_new(config->loop, c->fd, on_readable, c);
+		c->poll = loop_poll_new(config->loop, c->fd, on_readable, c); /* may fail */
 	if (r == -EAGAIN && c->poll != NULL) {
 		loop_poll_set(c->poll, LOOP_READABLE);
 		return;
@@ -337,6 +337,7 @@ void control_reply(struct control_connection *c, struct span reply)
 		close_connection(c);
 		return;
 	}
+	/* A long reply might not fit into the socket's buffer, so pass it in a memory file. */
 	fd = memfd_create("reply", MFD_CLOEXEC);
 	if (fd >= 0 && fd_write(fd, reply) == 0)
 		control_reply_file(c, fd);

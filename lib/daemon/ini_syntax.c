@@ -36,9 +36,11 @@ static int check_characters(struct span line, struct err *err)
 	return 0;
 }
 
+/* Check a line that starts with "[", and pass its section name to on_entry. */
 static int report_header(struct parser *p, struct span line)
 {
 	size_t end = line.len - 1;
+	/* An earlier "]" is allowed only in a pattern with its own "[", as in [job db[12]]. */
 	bool has_inner_bracket = span_find(span_from(line, 1), '[') + 1 < span_find(line, ']');
 
 	if (line.data[end] != ']' || end == 1 || (span_find(line, ']') < end && !has_inner_bracket))
@@ -62,6 +64,7 @@ static bool is_disabled_header(struct span line)
 		line = span_from(line, 1);
 	if (line.len < 3 || line.data[0] != '[' || line.data[1] < 'a' || line.data[1] > 'z')
 		return false;
+	/* The first or second word must end with "]", and only a comment may follow it. */
 	while (span_word(&line, &word) && count++ < 2)
 		if (span_ends(word, SPAN_LITERAL("]")))
 			return span_trim(line).len == 0 || span_trim(line).data[0] == '#';
@@ -198,6 +201,7 @@ static char find_comment(const char *value, const char *marks)
 int ini_syntax_check_value(const struct ini_entry *entry, struct err *err)
 {
 	bool is_command = strcmp(entry->key, "command") == 0;
+	/* A command is shell text, in which ";" and quotes are legitimate. */
 	char mark = find_comment(entry->value, is_command ? "#" : "#;");
 	/* In "env = NAME=VALUE", the quotes to look for are those around VALUE. */
 	const char *equals = strcmp(entry->key, "env") == 0 ? strchr(entry->value, '=') : NULL;

@@ -158,7 +158,7 @@ static void add_text(struct buf *line, bool is_json, struct span text)
 			add_json_string(&escaped, text);
 		else
 			printable_add(&escaped, text, false);
-		text.len /= 2;
+		text.len /= 2; /* for the next attempt, if the escaped text has not fit */
 	} while (buf_error(&escaped) < 0);
 	buf_add(line, buf_span(&escaped));
 	buf_release(&escaped);
