@@ -101,7 +101,7 @@ static void *run(void *arg)
 	};
 	struct http_get_result result;
 	unsigned failures = 0; /* in a row */
-	uint64_t round;
+	uint64_t round; /* the mirror's count of failures when the request starts */
 
 	/* This error remains if the mirror has been dropped before the first request. */
 	d->error = err_set(&d->err, -EIO, "not requested, because the server keeps failing");
@@ -114,7 +114,7 @@ static void *run(void *arg)
 		(void)mirror_record(d->mirror, outcome); /* the caller reports each file */
 		failures = outcome.is_failure ? failures + 1 : 0;
 		if (d->patience != NULL && !outcome.is_failure)
-			mirror_patience_renew(d->patience);
+			mirror_patience_renew(d->patience); /* progress restarts the minute */
 		if (outcome.is_final)
 			break; /* it has succeeded, or a retry would not help */
 		if (d->size > 0 && !result.has_version)

@@ -52,8 +52,8 @@ uint64_t http_parse_timeout(struct span text)
 		uint64_t times, per; /* one unit is times/per milliseconds */
 	} units[] = { { 'H', 3600000, 1 }, { 'M', 60000, 1 }, { 'S', 1000, 1 },
 		      { 'm', 1, 1 },       { 'u', 1, 1000 },  { 'n', 1, 1000000 } };
-	size_t unit_len = text.len > 0 ? 1 : 0;
-	struct span digits = { .data = text.data, .len = text.len - unit_len };
+	size_t suffix_len = text.len > 0 ? 1 : 0;
+	struct span digits = { .data = text.data, .len = text.len - suffix_len };
 	uint64_t count;
 
 	/* gRPC allows at most eight digits, so the product cannot overflow. */
@@ -178,18 +178,19 @@ static int on_body(http_parser *parser, const char *at, size_t size)
 	if (p->body.size == 0)
 		p->body.from = (uint32_t)(at - p->data);
 	if (size > p->body_bytes_max - p->body.size) {
-		size_t added = size < p->body_bytes_max ? size : p->body_bytes_max;
-		size_t kept = p->body_bytes_max - added; /* of the earlier body */
+		size_t piece_tail_size = size < p->body_bytes_max ? size : p->body_bytes_max;
+		size_t old_tail_size = p->body_bytes_max - piece_tail_size;
 
 		if (!p->keeps_tail) {
 			p->status = 413;
 			return -1;
 		}
-		/* Keep the last `kept` bytes of the body, and the last `added` of this piece. */
-		memmove(data + p->body.from, data + p->body.from + p->body.size - kept, kept);
-		p->body.size = (uint32_t)kept;
-		at += size - added;
-		size = added;
+		/* Keep only the ends of the earlier body and of this piece. */
+		memmove(data + p->body.from, data + p->body.from + p->body.size - old_tail_size,
+			old_tail_size);
+		p->body.size = (uint32_t)old_tail_size;
+		at += size - piece_tail_size;
+		size = piece_tail_size;
 	}
 	memmove(data + p->body.from + p->body.size, at, size);
 	p->body.size += (uint32_t)size;
@@ -242,11 +243,11 @@ enum http_parse_result http_parse(struct http_parse *p, char *data, size_t *size
 		return HTTP_PARSE_DONE;
 	if (!p->has_head && p->used > LIMIT_HTTP_HEAD_BYTES)
 		p->status = 431; /* Request Header Fields Too Large */
-	/* Until the body has a byte, its framing stays in the buffer. llhttp does not limit it. */
+	/* Limit the chunk framing before the body's first byte, because llhttp does not. */
 	if (p->status == 0 && bytes_before_body(p) > BEFORE_BODY_BYTES_MAX)
 		p->status = 400;
 	if (result != HTTP_PARSE_MORE || p->status != 0) {
-		p->status = p->status == 0 ? 400 : p->status;
+		p->status = p->status == 0 ? 400 : p->status; /* 400: a plain syntax error */
 		return HTTP_PARSE_BAD;
 	}
 	assert(new_bytes.len == 0);

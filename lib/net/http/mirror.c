@@ -63,8 +63,8 @@ void mirror_health_record(struct mirror_health *health, struct mirror_outcome ou
 		return;
 	}
 	/*
-	 * `round` advances with each counted failure. Count this one only if no other was counted
-	 * since its request started.
+	 * Concurrent requests that fail together count as one failure. `round` advances with each
+	 * counted failure, so it differs if another was counted since this request started.
 	 */
 	if (outcome.round == health->round) {
 		pause_ms = backoff_ms(MIRROR_PAUSE_MS, MIRROR_PAUSE_MAX_MS, health->failures);
