@@ -239,6 +239,7 @@ const char *address_text(const struct address *address, char text[static ADDRESS
 	static_assert(sizeof("[]:") + sizeof(host) - 1 + sizeof(port) - 1 <= ADDRESS_TEXT_BYTES,
 		      "the longest address fits");
 	assert(r == 0); /* the conversion is numeric, and the buffers fit any address */
+	/* Show an IPv4-mapped address, ::ffff:1.2.3.4, as plain IPv4. */
 	is_mapped = span_starts(span_str(host), mapped_prefix) && strchr(host, '.') != NULL;
 	needs_brackets = !is_mapped && strchr(host, ':') != NULL; /* a true IPv6 address */
 	(void)snprintf(text, ADDRESS_TEXT_BYTES, needs_brackets ? "[%s]:%s" : "%s:%s",

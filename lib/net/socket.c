@@ -42,12 +42,14 @@ static int bind_to(const struct address *address, bool is_shared, struct address
 			SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	struct address bound = { .is_reserved = is_shared };
 	socklen_t size = sizeof(bound.bytes);
-	int yes = 1, r;
+	int reuse_option = is_shared ? SO_REUSEPORT : SO_REUSEADDR, yes = 1, r;
 
 	if (fd < 0)
 		return -errno;
-	r = setsockopt(fd, SOL_SOCKET, is_shared ? SO_REUSEPORT : SO_REUSEADDR, &yes, sizeof(yes));
-	r = r < 0 ? -errno : socket_bind(fd, address);
+	if (setsockopt(fd, SOL_SOCKET, reuse_option, &yes, sizeof(yes)) < 0)
+		r = -errno;
+	else
+		r = socket_bind(fd, address);
 	if (r == 0 && getsockname(fd, (struct sockaddr *)(void *)bound.bytes, &size) < 0)
 		r = -errno;
 	if (r < 0) {
@@ -136,7 +138,7 @@ int socket_connect(const struct address *address)
 		return r;
 	}
 	if (is_own_peer(fd)) {
-		/* Reset the connection, because TIME_WAIT could keep the server from its port. */
+		/* TCP has connected the socket to itself. Reset it, or TIME_WAIT holds the port. */
 		const struct linger reset = { .l_onoff = 1, .l_linger = 0 };
 
 		(void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));

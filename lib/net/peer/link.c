@@ -177,7 +177,10 @@ static void on_connected(struct link *l)
 	}
 }
 
-/* Reject a hello in plain text. If its version differs, the peer may well have the key. */
+/*
+ * Reject a hello in plain text, because this member requires TLS with its key. If the hello has
+ * another protocol version, report that instead, because the peer may well have the key.
+ */
 static void reject_plain_hello(struct link *l)
 {
 	uint8_t bytes[FRAME_HELLO_BYTES_MAX];
@@ -187,12 +190,13 @@ static void reject_plain_hello(struct link *l)
 
 	if (n > FRAME_HEAD_BYTES &&
 	    frame_hello_decode(&hello, span_from(span_of(bytes, (size_t)n), FRAME_HEAD_BYTES)) == 0)
-		(void)version_check("member", hello.version, FRAME_VERSION, &why);
+		(void)version_check("member", hello.version, FRAME_VERSION, &why); /* may set why */
 	link_send(l, FRAME_KEY_REQUIRED, NULL, 0);
 	link_flush(l);
 	reject(l, why.text);
 }
 
+/* Start TLS on an incoming link, or reject the link, depending on its first byte. */
 static void on_first_byte(struct link *l)
 {
 	int byte = stream_peek(l->stream);
@@ -388,7 +392,7 @@ static void on_ping(struct link *l, const struct frame *frame)
 {
 	const struct peer_config *config = l->owner->config;
 	struct wire w = wire_reader(frame->payload);
-	uint64_t ping_sent_us = wire_u64(&w), took_us;
+	uint64_t timestamp_us = wire_u64(&w), took_us;
 
 	if (wire_done(&w) < 0)
 		return; /* a ping without a timestamp only keeps the link alive */
@@ -396,9 +400,9 @@ static void on_ping(struct link *l, const struct frame *frame)
 		link_send(l, FRAME_PONG, &frame->payload, 1);
 		return;
 	}
-	if (l->ping_sent_us == 0 || ping_sent_us != l->ping_sent_us)
+	if (l->ping_sent_us == 0 || timestamp_us != l->ping_sent_us)
 		return; /* the pong does not answer the outstanding ping */
-	took_us = clock_now_us() - ping_sent_us;
+	took_us = clock_now_us() - timestamp_us;
 	l->ping_sent_us = 0;
 	round_trip_add(&l->trip, took_us / 1000);
 	if (config->on_round_trip != NULL)
@@ -431,7 +435,7 @@ static void on_session_frame(struct link *l, const struct frame *frame)
 		l->has_peer_begun = true;
 		report_session(l);
 	}
-	/* The higher types belong to the application, which gets them once it knows the session. */
+	/* Types from FRAME_OWN up belong to the application, once it knows of the session. */
 	if (frame->type >= FRAME_OWN && l->is_session_reported)
 		config->on_frame(config->arg, l->peer, l->session, frame->type, frame->payload);
 }
