@@ -108,6 +108,7 @@ static int check_usage(struct loader *l, X509 *certificate, struct err *err)
 
 	if ((l->lib->X509_get_extended_key_usage(certificate) & wanted) != 0)
 		return 0;
+	/* A daemon that is also a client simply presents no certificate if its own is unfit. */
 	l->omits_certificate = !is_server && l->config->files.is_server_cert;
 	if (l->omits_certificate)
 		return 0;
@@ -142,36 +143,36 @@ static int add_to_chain(struct loader *l, X509 *certificate, bool is_first, stru
  * A client may have been given the server's certificate, which need not be valid for clients.
  * check_usage then sets l->omits_certificate, and nothing is loaded.
  */
-static int parse_chain(struct loader *l, BIO *input, struct err *err)
+static int parse_chain(struct loader *loader, BIO *input, struct err *err)
 {
 	X509 *certificate;
 	size_t count = 0;
 	int r = 0;
 
-	while (r == 0 &&
-	       (certificate = l->lib->PEM_read_bio_X509(input, NULL, refuse_passphrase, NULL))) {
+	while (r == 0 && (certificate = loader->lib->PEM_read_bio_X509(input, NULL,
+								       refuse_passphrase, NULL))) {
 		bool is_first = count == 0;
 
 		count++;
 		if (is_first)
-			r = check_usage(l, certificate, err);
-		if (r == 0 && !l->omits_certificate)
-			r = add_to_chain(l, certificate, is_first, err);
-		l->lib->X509_free(certificate);
+			r = check_usage(loader, certificate, err);
+		if (r == 0 && !loader->omits_certificate)
+			r = add_to_chain(loader, certificate, is_first, err);
+		loader->lib->X509_free(certificate);
 	}
-	return r < 0 ? r : check_end(l, count, "certificate", err);
+	return r < 0 ? r : check_end(loader, count, "certificate", err);
 }
 
 /*
  * Load our private key, from --tls-key or else from the certificate's file. Refuse a key that is
  * encrypted, that other users can read, or that does not match the certificate.
  */
-static int parse_key(struct loader *l, BIO *input, struct err *err)
+static int parse_key(struct loader *loader, BIO *input, struct err *err)
 {
-	const struct tls_options *files = &l->config->files;
+	const struct tls_options *files = &loader->config->files;
 	bool is_encrypted = false;
 	EVP_PKEY *key =
-		l->lib->PEM_read_bio_PrivateKey(input, NULL, refuse_passphrase, &is_encrypted);
+		loader->lib->PEM_read_bio_PrivateKey(input, NULL, refuse_passphrase, &is_encrypted);
 	int r;
 
 	if (key == NULL && is_encrypted)
@@ -181,12 +182,12 @@ static int parse_key(struct loader *l, BIO *input, struct err *err)
 	if (key == NULL)
 		return err_set_hinted(err, -EBADMSG, "contains no private key in PEM format", "%s",
 				      files->key == NULL ? "specify it with --tls-key" : "");
-	r = trust_check_secret(l->mode, files->key != NULL ? files->key : files->cert, err);
-	if (r == 0 && (l->lib->SSL_CTX_use_PrivateKey(l->context, key) != 1 ||
-		       l->lib->SSL_CTX_check_private_key(l->context) != 1))
+	r = trust_check_secret(loader->mode, files->key != NULL ? files->key : files->cert, err);
+	if (r == 0 && (loader->lib->SSL_CTX_use_PrivateKey(loader->context, key) != 1 ||
+		       loader->lib->SSL_CTX_check_private_key(loader->context) != 1))
 		r = err_set(err, -EBADMSG, "the private key does not match the certificate %s",
 			    files->cert);
-	l->lib->EVP_PKEY_free(key);
+	loader->lib->EVP_PKEY_free(key);
 	return r;
 }
 
@@ -339,25 +340,25 @@ bool tls_certificates_accept_id(const SSL_CTX *context, const char *id)
  * Check that a CA of --tls-ca can be used together with --tls-crl. To check revocation, libssl
  * needs the chain up to the root, and a revocation list of each CA.
  */
-static int check_authority(const struct loader *l, const X509 *authority, struct err *err)
+static int check_authority(const struct loader *loader, const X509 *authority, struct err *err)
 {
-	const struct tls_library *lib = l->lib;
-	const struct tls_credentials_config *c = l->config;
+	const struct tls_library *lib = loader->lib;
+	const struct tls_credentials_config *config = loader->config;
 	char name[NAME_BYTES];
 
 	(void)lib->X509_NAME_oneline(lib->X509_get_subject_name(authority), name, sizeof(name));
 	/* The CA's issuer must be in the store too. A root CA is its own issuer. */
-	if (lib->X509_OBJECT_retrieve_by_subject(lib->X509_STORE_get0_objects(l->store),
+	if (lib->X509_OBJECT_retrieve_by_subject(lib->X509_STORE_get0_objects(loader->store),
 						 X509_LU_X509,
 						 lib->X509_get_issuer_name(authority)) == NULL)
 		return err_set_hinted(err, -EINVAL,
 				      ERR_TEXT("the issuer of the CA %s is missing", name),
 				      "with --tls-crl, append the root CA");
-	if (c->is_server && !has_crl(l->store, authority, NULL))
+	if (config->is_server && !has_crl(loader->store, authority, NULL))
 		return err_set_hinted(
 			err, -EINVAL,
 			ERR_TEXT("the CA %s has no revocation list with its signature in %s", name,
-				 c->files.crl),
+				 config->files.crl),
 			"append one for each CA, even if it is empty");
 	return 0;
 }
@@ -434,34 +435,34 @@ static bool checks_revocation(const struct loader *l)
 }
 
 /* Read the file at path, if there is one, and load it with `parse`. option names it in errors. */
-static int load_file(struct loader *l, const char *option, const char *path, parse_fn *parse,
+static int load_file(struct loader *loader, const char *option, const char *path, parse_fn *parse,
 		     struct err *err)
 {
 	bool is_certificate = parse == parse_chain;
 	/* Without --tls-key, the private key is in the certificate's file. */
-	bool has_key = parse == parse_key || (is_certificate && l->config->files.key == NULL);
+	bool has_key = parse == parse_key || (is_certificate && loader->config->files.key == NULL);
 	int r;
 
 	if (path == NULL)
 		return 0;
-	buf_reset(&l->text);
+	buf_reset(&loader->text);
 	/*
 	 * trust_read keeps what it reads from a pipe for later loads. That is wanted for a key or a
 	 * certificate, but CAs and revocation lists are always read afresh.
 	 */
 	if (has_key || (is_certificate && piped_secret_is_piped(path)))
-		r = trust_read(path, TRUST_INPUT, &l->text, &l->mode, err);
+		r = trust_read(path, TRUST_INPUT, &loader->text, &loader->mode, err);
 	else
-		r = read_afresh(path, &l->text, err);
+		r = read_afresh(path, &loader->text, err);
 	if (r == 0)
-		r = parse_text(l, parse, err);
+		r = parse_text(loader, parse, err);
 	/* Load the key that accompanies the certificate, unless the certificate is not used. */
-	if (r == 0 && is_certificate && has_key && !l->omits_certificate)
-		r = parse_text(l, parse_key, err);
-	if (r == 0 && parse == parse_authorities && checks_revocation(l))
-		r = parse_text(l, check_authorities, err);
-	if (l->text.size > 0)
-		explicit_bzero(l->text.data, l->text.size);
+	if (r == 0 && is_certificate && has_key && !loader->omits_certificate)
+		r = parse_text(loader, parse_key, err);
+	if (r == 0 && parse == parse_authorities && checks_revocation(loader))
+		r = parse_text(loader, check_authorities, err);
+	if (loader->text.size > 0) /* it may hold the private key */
+		explicit_bzero(loader->text.data, loader->text.size);
 	return r < 0 ? err_wrap(err, r, "%s %s", option, path) : 0;
 }
 
@@ -483,30 +484,30 @@ int tls_certificates_load(SSL_CTX *context, const struct tls_credentials_config 
 			  struct tls_expiry *expiry_out, struct err *err)
 {
 	const struct tls_library *lib = tls_library_load(NULL);
-	struct loader l = { .lib = lib,
-			    .context = context,
-			    .store = lib->SSL_CTX_get_cert_store(context),
-			    .config = config,
-			    .now_s = clock_wall_ms() / 1000,
-			    .text = BUF_INIT(FILE_BYTES_MAX) };
-	int r = load_files(&l, err);
+	struct loader loader = { .lib = lib,
+				 .context = context,
+				 .store = lib->SSL_CTX_get_cert_store(context),
+				 .config = config,
+				 .now_s = clock_wall_ms() / 1000,
+				 .text = BUF_INIT(FILE_BYTES_MAX) };
+	int r = load_files(&loader, err);
 
-	buf_release(&l.text);
+	buf_release(&loader.text);
 	if (r < 0)
 		return r;
 	/* A client without --tls-ca trusts the system's CAs. */
 	if (!config->is_server && config->files.ca == NULL &&
 	    lib->SSL_CTX_set_default_verify_paths(context) != 1)
-		return library_error(&l, "cannot load the system's CA certificates", err);
+		return library_error(&loader, "cannot load the system's CA certificates", err);
 	/*
 	 * With --tls-crl, check the whole chain for revocation, which requires the root CA.
 	 * Otherwise an intermediate CA can be the trust anchor, as in libcurl.
 	 */
-	(void)lib->X509_STORE_set_flags(l.store,
+	(void)lib->X509_STORE_set_flags(loader.store,
 					config->files.crl != NULL
 						? X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL
 						: X509_V_FLAG_PARTIAL_CHAIN);
-	*expiry_out = l.expiry;
+	*expiry_out = loader.expiry;
 	return 0;
 }
 

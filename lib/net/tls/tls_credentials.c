@@ -110,12 +110,15 @@ static const struct shared_key *find_key(const struct tls_material *m, struct sp
 	return NULL;
 }
 
-/* Record that the session uses key, and return libssl's form of it. Return NULL if key is NULL. */
-static SSL_SESSION *use_key(struct tls_binding *b, const struct shared_key *key)
+/*
+ * Record that the session uses key, and return the SSL_SESSION by which libssl represents a
+ * pre-shared key. Return NULL if key is NULL or libssl fails.
+ */
+static SSL_SESSION *use_key(struct tls_binding *binding, const struct shared_key *key)
 {
 	static const unsigned char aes_128_gcm_sha256[] = { 0x13, 0x01 };
-	const struct tls_library *lib = b->lib;
-	const SSL_CIPHER *cipher = lib->SSL_CIPHER_find(b->ssl, aes_128_gcm_sha256);
+	const struct tls_library *lib = binding->lib;
+	const SSL_CIPHER *cipher = lib->SSL_CIPHER_find(binding->ssl, aes_128_gcm_sha256);
 	SSL_SESSION *session = key == NULL ? NULL : lib->SSL_SESSION_new();
 
 	if (session == NULL ||
@@ -125,9 +128,9 @@ static SSL_SESSION *use_key(struct tls_binding *b, const struct shared_key *key)
 		lib->SSL_SESSION_free(session);
 		return NULL;
 	}
-	memcpy(b->key_identity, key->identity, sizeof(b->key_identity));
-	memcpy(b->key_name, key->name, sizeof(b->key_name));
-	memcpy(b->key_file, key->file, sizeof(b->key_file));
+	memcpy(binding->key_identity, key->identity, sizeof(binding->key_identity));
+	memcpy(binding->key_name, key->name, sizeof(binding->key_name));
+	memcpy(binding->key_file, key->file, sizeof(binding->key_file));
 	return session;
 }
 
@@ -153,12 +156,12 @@ static int on_key_needed(SSL *ssl, const EVP_MD *digest, const unsigned char **n
 	return *out != NULL;
 }
 
-/* Read the next key of config. m->keys has room for all of them. */
-static int add_key(struct tls_material *m, const struct tls_credentials_config *config,
+/* Read the next key file of config into material->keys, which has room for all of them. */
+static int add_key(struct tls_material *material, const struct tls_credentials_config *config,
 		   struct err *err)
 {
-	const char *path = config->key_files[m->key_count];
-	struct shared_key *key = &m->keys[m->key_count];
+	const char *path = config->key_files[material->key_count];
+	struct shared_key *key = &material->keys[material->key_count];
 	const struct shared_key *first_with_secret;
 	size_t path_len = strlen(path);
 	/* key->file keeps only the end of a long path. */
@@ -166,22 +169,24 @@ static int add_key(struct tls_material *m, const struct tls_credentials_config *
 	int r;
 
 	if (config->key_names != NULL) {
-		assert(strlen(config->key_names[m->key_count]) < sizeof(key->name));
-		(void)snprintf(key->name, sizeof(key->name), "%s", config->key_names[m->key_count]);
+		assert(strlen(config->key_names[material->key_count]) < sizeof(key->name));
+		(void)snprintf(key->name, sizeof(key->name), "%s",
+			       config->key_names[material->key_count]);
 	}
 	(void)snprintf(key->file, sizeof(key->file), "%s", path + cut_len);
-	m->key_count++;
+	material->key_count++;
 	r = read_key(key, path, err);
 	if (r < 0)
 		return r;
 	/* One secret cannot have two names. If no earlier key has it, this finds `key` itself. */
-	first_with_secret = find_key(m, span_of(key->identity, sizeof(key->identity)));
+	first_with_secret = find_key(material, span_of(key->identity, sizeof(key->identity)));
 	if (first_with_secret != NULL && strcmp(first_with_secret->name, key->name) != 0)
-		return err_set_hinted(err, -EINVAL,
-				      ERR_TEXT("%s: key %s has the same secret as key %s (%s)",
-					       path, key->name, first_with_secret->name,
-					       config->key_files[first_with_secret - m->keys]),
-				      "create one for each with " KEY_FILE_COMMAND("NEW-FILE"));
+		return err_set_hinted(
+			err, -EINVAL,
+			ERR_TEXT("%s: key %s has the same secret as key %s (%s)", path, key->name,
+				 first_with_secret->name,
+				 config->key_files[first_with_secret - material->keys]),
+			"create one for each with " KEY_FILE_COMMAND("NEW-FILE"));
 	return 0;
 }
 
@@ -189,21 +194,21 @@ static int add_key(struct tls_material *m, const struct tls_credentials_config *
 static int set_keys(struct tls_credentials *c, const struct tls_credentials_config *config,
 		    struct err *err)
 {
-	struct tls_material *m = &c->material;
+	struct tls_material *material = &c->material;
 
-	m->keys = mem_zalloc(config->key_file_count, sizeof(m->keys[0]));
-	while (m->key_count < config->key_file_count) {
-		int r = add_key(m, config, err);
+	material->keys = mem_zalloc(config->key_file_count, sizeof(material->keys[0]));
+	while (material->key_count < config->key_file_count) {
+		int r = add_key(material, config, err);
 
 		if (r < 0)
 			return r;
 	}
-	if (c->lib->SSL_CTX_set_ciphersuites(m->context, "TLS_AES_128_GCM_SHA256") != 1 ||
-	    c->lib->SSL_CTX_ctrl(m->context, SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_3_VERSION,
+	if (c->lib->SSL_CTX_set_ciphersuites(material->context, "TLS_AES_128_GCM_SHA256") != 1 ||
+	    c->lib->SSL_CTX_ctrl(material->context, SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_3_VERSION,
 				 NULL) != 1)
 		return err_set(err, -ELIBACC, "libssl lacks TLS 1.3 with TLS_AES_128_GCM_SHA256");
-	c->lib->SSL_CTX_set_psk_find_session_callback(m->context, on_key_offered);
-	c->lib->SSL_CTX_set_psk_use_session_callback(m->context, on_key_needed);
+	c->lib->SSL_CTX_set_psk_find_session_callback(material->context, on_key_offered);
+	c->lib->SSL_CTX_set_psk_use_session_callback(material->context, on_key_needed);
 	return 0;
 }
 
@@ -499,17 +504,18 @@ static const char *recheck_key(const struct tls_binding *b, const struct tls_mat
 /* Each reload advances the `generation` of the credentials. NULL means that the peer may stay. */
 const char *tls_binding_recheck(struct tls_binding *b)
 {
-	const struct tls_material *m = &b->credentials->material;
+	const struct tls_material *material = &b->credentials->material;
 
 	if (b->generation == b->credentials->generation)
 		return NULL; /* no reload since the last check */
 	b->generation = b->credentials->generation;
 	if (b->uses_key)
-		return recheck_key(b, m);
+		return recheck_key(b, material);
 	if (b->presented == NULL) /* the peer has presented no certificate */
-		return m->requires_certificate ? "'s certificate is missing" : NULL;
-	if (m->has_crl &&
-	    tls_certificates_are_revoked(m->context, b->lib->SSL_get0_verified_chain(b->ssl)))
+		return material->requires_certificate ? "'s certificate is missing" : NULL;
+	if (material->has_crl &&
+	    tls_certificates_are_revoked(material->context,
+					 b->lib->SSL_get0_verified_chain(b->ssl)))
 		return "'s certificate is revoked";
 	return NULL;
 }

@@ -101,21 +101,22 @@ static const char *explain_key(const struct tls_binding *b, long reason, long ve
 }
 
 /* Explain why the peer refused our certificate or sent none, or return NULL. */
-static const char *explain_certificate(const struct tls_binding *b, long reason)
+static const char *explain_certificate(const struct tls_binding *binding, long reason)
 {
-	const struct tls_library *lib = b->lib;
-	X509 *own = lib->SSL_get_certificate(b->ssl);
+	const struct tls_library *lib = binding->lib;
+	X509 *own = lib->SSL_get_certificate(binding->ssl);
 	bool is_refusal =
 		reason == ALERT(SSL_AD_UNKNOWN_CA) || reason == ALERT(SSL_AD_BAD_CERTIFICATE);
 	/*
 	 * TLS 1.2 has no alert for a missing certificate, and sends a general one. That the server
 	 * has asked for a certificate shows in its list of acceptable certificate types.
 	 */
-	bool is_request_unmet = reason == ALERT(SSL_AD_HANDSHAKE_FAILURE) &&
-				lib->SSL_ctrl(b->ssl, SSL_CTRL_GET_CLIENT_CERT_TYPES, 0, NULL) > 0;
+	bool is_certificate_wanted =
+		reason == ALERT(SSL_AD_HANDSHAKE_FAILURE) &&
+		lib->SSL_ctrl(binding->ssl, SSL_CTRL_GET_CLIENT_CERT_TYPES, 0, NULL) > 0;
 
 	/* We have no certificate, but the server wants one. */
-	if (own == NULL && (is_refusal || is_request_unmet))
+	if (own == NULL && (is_refusal || is_certificate_wanted))
 		return look_up(rejections, ALERT(SSL_AD_CERTIFICATE_REQUIRED));
 	if (is_refusal && lib->X509_self_signed(own, 0) == 1)
 		return " refused our certificate: it is self-signed";

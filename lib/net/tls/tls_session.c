@@ -172,7 +172,10 @@ static int describe_errno(struct tls_session *s, int error)
 	return error;
 }
 
-/* End the session after an error of libssl, and send its alert. */
+/*
+ * End the session after an error of libssl: send its alert, and record the reason and the peer's
+ * name for the log. Return the error.
+ */
 static int fail_in_library(struct tls_session *s)
 {
 	int error;
@@ -185,7 +188,10 @@ static int fail_in_library(struct tls_session *s)
 						 SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE);
 	s->binding.lib->ERR_clear_error();
 	find_name(s);
-	/* A server that has sent data may have acted on ours, whatever its alert claims. */
+	/*
+	 * -EKEYREJECTED tells a client that its request was never read. Do not claim that once the
+	 * peer has sent data, whatever its alert says.
+	 */
 	return s->error = s->has_received ? -EPROTO : error;
 }
 
@@ -270,6 +276,7 @@ int tls_session_flush(struct tls_session *s)
 
 /* --- The handshake */
 
+/* Check and record the peer's identity after libssl's handshake. Return 0 or an error. */
 static int finish_handshake(struct tls_session *s)
 {
 	/* libssl reports the use of a pre-shared key as a resumed session. */
@@ -329,7 +336,7 @@ static size_t decrypt(struct tls_session *s, char *bytes, size_t size, bool is_p
 	size_t total = 0, n = 0;
 
 	while (total < size && has_buffered_input(s)) {
-		int r, why;
+		int r, ssl_error;
 
 		lib->ERR_clear_error();
 		if (is_peek)
@@ -341,16 +348,17 @@ static size_t decrypt(struct tls_session *s, char *bytes, size_t size, bool is_p
 			s->has_received = true;
 			continue;
 		}
-		why = lib->SSL_get_error(s->binding.ssl, 0);
-		if (why == SSL_ERROR_ZERO_RETURN)
+		ssl_error = lib->SSL_get_error(s->binding.ssl, 0);
+		if (ssl_error == SSL_ERROR_ZERO_RETURN)
 			s->has_ended = true; /* the peer has sent close_notify */
-		else if (why != SSL_ERROR_WANT_READ)
+		else if (ssl_error != SSL_ERROR_WANT_READ)
 			(void)fail_in_library(s);
 		break;
 	}
 	return total;
 }
 
+/* Return the byte count, 0 at the end of input, -EAGAIN, or the error that ended the session. */
 static int64_t read_or_peek(struct tls_session *s, void *bytes, size_t size, bool is_peek)
 {
 	size_t n;
@@ -360,6 +368,7 @@ static int64_t read_or_peek(struct tls_session *s, void *bytes, size_t size, boo
 	if (check_usable(s) < 0 || s->has_ended)
 		return s->error;
 	n = decrypt(s, bytes, size, is_peek);
+	/* If the buffered input has given nothing, read from the socket once. */
 	if (n == 0 && s->error == 0 && !s->has_ended && receive(s, size) == 0)
 		n = decrypt(s, bytes, size, is_peek);
 	if (n > 0)
