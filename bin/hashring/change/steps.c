@@ -190,44 +190,44 @@ static const struct ring_node *definition_of(const struct step_node *node)
  * Build the ring for a step. Its node array is newly allocated, but the strings in it are borrowed
  * from the old and new rings.
  */
-static enum exit_code build_step(struct steps *s, uint64_t step, struct loaded_ring *l)
+static enum exit_code build_step(struct steps *s, uint64_t step, struct loaded_ring *loaded)
 {
 	char name[NUM_TEXT_BYTES + 8] = "step ";
 	const size_t prefix_len = sizeof("step ") - 1;
 	enum exit_code code;
 
 	name[prefix_len + num_put(step, name + prefix_len)] = '\0';
-	l->spec = s->new->spec;
-	l->spec.vnodes = choose_weights(s, step);
-	l->spec.nodes = mem_zalloc(s->member_count, sizeof(l->spec.nodes[0]));
-	l->spec.node_count = 0;
+	loaded->spec = s->new->spec;
+	loaded->spec.vnodes = choose_weights(s, step);
+	loaded->spec.nodes = mem_zalloc(s->member_count, sizeof(loaded->spec.nodes[0]));
+	loaded->spec.node_count = 0;
 	for (uint32_t i = 0; i < s->member_count; i++) {
-		struct step_node *node = &s->members[i];
-		struct ring_node *n = &l->spec.nodes[l->spec.node_count];
+		struct step_node *member = &s->members[i];
+		struct ring_node *built = &loaded->spec.nodes[loaded->spec.node_count];
 
 		/* step_index is the member's index in this step's ring, if it is in it. */
-		node->step_index = PAIRS_NONE;
-		if (node->weight == 0 && (node->old == NULL || node->new == NULL))
+		member->step_index = PAIRS_NONE;
+		if (member->weight == 0 && (member->old == NULL || member->new == NULL))
 			continue; /* not added yet, or already removed */
-		if (node->weight > LIMIT_RING_WEIGHT) {
+		if (member->weight > LIMIT_RING_WEIGHT) {
 			log_error_hint(
 				LOG_TEXT(
 					"%s: node %s would need weight %llu, but the maximum is %d",
-					name, definition_of(node)->address,
-					(unsigned long long)node->weight, LIMIT_RING_WEIGHT),
+					name, definition_of(member)->address,
+					(unsigned long long)member->weight, LIMIT_RING_WEIGHT),
 				"use fewer steps");
-			mem_free(l->spec.nodes);
+			mem_free(loaded->spec.nodes);
 			return EXIT_USAGE;
 		}
-		*n = *definition_of(node);
-		n->weight = (uint32_t)node->weight;
+		*built = *definition_of(member);
+		built->weight = (uint32_t)member->weight;
 		/* A node that is up in either ring is up in every step, unless it has failed. */
-		n->state = is_never_up(node) ? n->state : RING_STATE_UP;
-		node->step_index = l->spec.node_count++;
+		built->state = is_never_up(member) ? built->state : RING_STATE_UP;
+		member->step_index = loaded->spec.node_count++;
 	}
-	code = loaded_ring_build(l, name, &s->config->replicas);
+	code = loaded_ring_build(loaded, name, &s->config->replicas);
 	if (code != EXIT_YES)
-		mem_free(l->spec.nodes);
+		mem_free(loaded->spec.nodes);
 	return code;
 }
 
@@ -409,7 +409,7 @@ static void find_nodes(struct steps *s)
 }
 
 /* Return true if nodes with different addresses share a name=. They cannot be in the same ring. */
-static bool has_successor(const struct steps *s)
+static bool has_shared_name(const struct steps *s)
 {
 	struct map labels;
 	bool is_found = false;
@@ -435,15 +435,16 @@ static const char *steps_validate(const struct steps *s)
 		return "the layout has no weights";
 	if (old->entries != NULL || new->entries != NULL)
 		return "not supported for a ring with a repeated address";
-	if (has_successor(s))
+	if (has_shared_name(s))
 		return "a node takes over another node's name= and keys, so no steps are needed";
 	for (uint32_t i = 0; i < s->member_count; i++) {
 		const struct step_node *node = &s->members[i];
 
 		if (old->layout == RING_LAYOUT_HAPROXY && !definition_of(node)->has_own_id)
 			return "each haproxy server needs an id=, or a change renumbers it";
-		if (node->old != NULL &&
-		    node->new != NULL &&strcmp(node->old->label, node->new->label) != 0)
+		if (node->old == NULL || node->new == NULL)
+			continue; /* added or removed */
+		if (strcmp(node->old->label, node->new->label) != 0)
 			return "a node has a different name= in the new ring";
 	}
 	return NULL;

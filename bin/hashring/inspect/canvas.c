@@ -79,20 +79,21 @@ void canvas_init(struct canvas *c, const struct ring_spec *old, const struct rin
 	 * If the names are long, omit the longest shared suffix that starts with a separator. Part
 	 * of every name must remain.
 	 */
-	for (size_t n = 1;
-	     names.longest > SHORT_NAME_BYTES && n <= names.suffix && n < names.shortest; n++)
-		if (is_separator(first.data[first.len - n]))
-			c->suffix = n;
+	for (size_t len = 1;
+	     names.longest > SHORT_NAME_BYTES && len <= names.suffix && len < names.shortest; len++)
+		if (is_separator(first.data[first.len - len]))
+			c->suffix = len;
 	longest_rest = names.longest - c->suffix;
 	/*
 	 * If they are still too long, omit a shared prefix that ends with a separator, but only as
 	 * many components as it takes to make them short.
 	 */
-	for (size_t n = 1; longest_rest > CANVAS_NAME_BYTES && n <= names.prefix &&
-			   n + c->suffix < names.shortest;
-	     n++)
-		if (is_separator(first.data[n - 1]) && longest_rest - c->prefix > SHORT_NAME_BYTES)
-			c->prefix = n;
+	for (size_t len = 1; longest_rest > CANVAS_NAME_BYTES && len <= names.prefix &&
+			     len + c->suffix < names.shortest;
+	     len++)
+		if (is_separator(first.data[len - 1]) &&
+		    longest_rest - c->prefix > SHORT_NAME_BYTES)
+			c->prefix = len;
 	c->name_bytes = longest_rest - c->prefix;
 	c->name_bytes = c->name_bytes < CANVAS_NAME_BYTES ? c->name_bytes : CANVAS_NAME_BYTES;
 }

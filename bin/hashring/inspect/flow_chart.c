@@ -136,6 +136,10 @@ static uint32_t count_named(const struct flow_side *s, const struct flow_end *no
 	return NAMED_MAX; /* the largest nodes */
 }
 
+/*
+ * Add a node to the end that combines the nodes of its zone, and create that end if necessary. If
+ * the ring has too many zones, there is a single group, whose zone is ZONES_NONE.
+ */
 static void add_to_group(struct flow_side *s, const struct flow_end *node)
 {
 	uint32_t zone = s->zones.count <= COMBINED_MAX ? s->zones.of[node->node] : ZONES_NONE;
@@ -151,20 +155,23 @@ static void add_to_group(struct flow_side *s, const struct flow_end *node)
 	s->end_of[node->node] = i;
 }
 
-/* Put the ends in their final order, and keep end_of valid. */
+/*
+ * Sort the ends of a side, by zone first if replicas are spread over a few zones. Then update
+ * s->end_of, the index of each node's end, for the count nodes in `nodes`.
+ */
 static void sort_ends(struct flow_side *s, const struct flow_end *nodes, uint32_t count)
 {
 	bool is_by_zone = ring_is_spread(s->ring->loaded->ring) && s->zones.count <= COMBINED_MAX;
-	uint32_t places[ENDS_MAX] = { 0 };
+	uint32_t new_index[ENDS_MAX] = { 0 }; /* of each end, by its index before the sort */
 
 	for (struct flow_end *e = s->ends; e < s->ends + s->count; e++)
 		e->section =
 			is_by_zone && e->zone != ZONES_NONE ? zones_name(&s->zones, e->zone) : "";
 	qsort(s->ends, s->count, sizeof(s->ends[0]), compare_sections);
 	for (uint32_t i = 0; i < s->count; i++)
-		places[s->end_of[s->ends[i].node]] = i;
+		new_index[s->end_of[s->ends[i].node]] = i;
 	for (uint32_t i = 0; i < count; i++)
-		s->end_of[nodes[i].node] = places[s->end_of[nodes[i].node]];
+		s->end_of[nodes[i].node] = new_index[s->end_of[nodes[i].node]];
 }
 
 /*
@@ -304,6 +311,10 @@ static void draw_band(struct flow_chart *f, struct flow_end *from, struct flow_e
 	to->y += thickness;
 }
 
+/*
+ * Draw up to two bands from each sender's end to each receiver's: one for the necessary moves, and
+ * one for the needless moves, which are those between unchanged nodes.
+ */
 static void draw_bands(struct flow_chart *f)
 {
 	const struct moves *moves = &f->diff->moves;

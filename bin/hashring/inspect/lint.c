@@ -121,14 +121,14 @@ static uint32_t count_nodes(const struct ring_spec *spec, uint64_t *weights_out)
  * Check the layouts that divide a total number of points among the nodes by weight. They recompute
  * every node's number after each change, which can move keys between unchanged nodes.
  */
-static void check_counts(struct lint *l)
+static void check_counts(struct lint *lint)
 {
-	const struct ring_spec lines = ring_spec_lines(&l->loaded->spec), *s = &lines;
+	const struct ring_spec lines = ring_spec_lines(&lint->loaded->spec), *s = &lines;
 	bool uses_floats = s->layout == RING_LAYOUT_KETAMA ||
 			   s->layout == RING_LAYOUT_LIBMEMCACHED ||
 			   s->layout == RING_LAYOUT_TWEMPROXY;
 	uint64_t weight_sum;
-	uint32_t count = count_nodes(s, &weight_sum), points;
+	uint32_t count = count_nodes(s, &weight_sum), points_per_node;
 	bool divides_points = uses_floats || s->layout == RING_LAYOUT_ENVOY ||
 			      s->layout == RING_LAYOUT_HASH_RING || s->layout == RING_LAYOUT_DALLI;
 
@@ -138,25 +138,25 @@ static void check_counts(struct lint *l)
 	 * points_of_equals(s, n) is the number of points per node among n equal nodes. Even with
 	 * equal weights, it may change if one node is added or removed.
 	 */
-	points = points_of_equals(s, count);
+	points_per_node = points_of_equals(s, count);
 	if (!has_equal_weights(s))
-		warn(l, "weights", NULL,
+		warn(lint, "weights", NULL,
 		     "with unequal weights, any change in this layout also moves keys between "
 		     "unchanged nodes; see hashring plan");
-	else if ((count > 1 && points_of_equals(s, count + 1) != points) ||
-		 (count > 2 && points_of_equals(s, count - 1) != points))
-		warn(l, "rounding", NULL,
+	else if ((count > 1 && points_of_equals(s, count + 1) != points_per_node) ||
+		 (count > 2 && points_of_equals(s, count - 1) != points_per_node))
+		warn(lint, "rounding", NULL,
 		     "adding or removing one node changes every node's number of points, which "
 		     "moves keys between unchanged nodes; see hashring plan");
-	/* Skip the last check if an address is on several lines. */
-	if (l->loaded->spec.entries != NULL)
-		return; /* the ring counts points per address, not per line */
+	/* The last check needs the points of each line, but the ring counts them per address. */
+	if (lint->loaded->spec.entries != NULL)
+		return; /* an address is on several lines */
 	/* Compare each node's points with the exact result, at four points per hash. */
 	for (uint32_t i = 0; uses_floats && i < s->node_count; i++)
 		if (s->nodes[i].state == RING_STATE_UP &&
-		    ring_point_count(l->loaded->ring, i) !=
+		    ring_point_count(lint->loaded->ring, i) !=
 			    (uint64_t)KETAMA_HASHES * count * s->nodes[i].weight / weight_sum * 4) {
-			warn(l, "float", s->nodes[i].address,
+			warn(lint, "float", s->nodes[i].address,
 			     "floating-point rounding changes its number of points, so clients "
 			     "that compute exactly place some keys differently; use one kind "
 			     "of client");

@@ -252,42 +252,43 @@ static void split_panel(struct load_chart *l)
  * Choose the width of the labels, the number of columns and the scale of the bars, so that the
  * longest label and the highest load fit into a column.
  */
-static void choose_sizes(struct load_chart *l)
+static void choose_sizes(struct load_chart *chart)
 {
-	size_t label_bytes = l->canvas->name_bytes;
+	size_t label_bytes = chart->canvas->name_bytes;
 	double fixed_width, highest_load = SHARES_BUSY_LOAD;
 	double width = CANVAS_RIGHT - CANVAS_LEFT + COLUMN_GAP;
-	uint32_t rows = l->bar_count + (l->has_zones ? l->panel_count : 0);
+	uint32_t rows = chart->bar_count + (chart->has_zones ? chart->panel_count : 0);
 	bool has_notes = false;
 
-	for (const struct panel *p = l->panels; p < l->panels + l->panel_count; p++) {
-		size_t zone_bytes = p->zone.name == NULL ? 0 : span_str(p->zone.name).len;
+	for (const struct panel *panel = chart->panels; panel < chart->panels + chart->panel_count;
+	     panel++) {
+		size_t zone_bytes = panel->zone.name == NULL ? 0 : span_str(panel->zone.name).len;
 
 		/* A zone's name is bold, which is an eighth wider. */
 		zone_bytes = (zone_bytes < ZONE_BYTES ? zone_bytes : ZONE_BYTES) * 9 / 8;
 		label_bytes = zone_bytes > label_bytes ? zone_bytes : label_bytes;
-		highest_load = fmax(highest_load, fmax(p->zone.load, p->zone.old_load));
-		for (const struct bar *b = p->bars; b < p->bars + p->count; b++) {
-			highest_load = fmax(highest_load, fmax(b->load, b->old_load));
-			has_notes = has_notes || b->note != NULL;
+		highest_load = fmax(highest_load, fmax(panel->zone.load, panel->zone.old_load));
+		for (const struct bar *bar = panel->bars; bar < panel->bars + panel->count; bar++) {
+			highest_load = fmax(highest_load, fmax(bar->load, bar->old_load));
+			has_notes = has_notes || bar->note != NULL;
 		}
 	}
-	l->label_width =
+	chart->label_width =
 		fmax((double)label_bytes, LABEL_BYTES_MIN) * CANVAS_CHAR_WIDTH + VALUE_WIDTH;
 	/* A column needs this much besides its bars. */
-	fixed_width = l->label_width + (has_notes ? NOTE_WIDTH : 4) + COLUMN_GAP;
+	fixed_width = chart->label_width + (has_notes ? NOTE_WIDTH : 4) + COLUMN_GAP;
 	/*
 	 * Use several columns for a long chart, but only as many as leave room for the bars and,
 	 * with zones, as there are panels.
 	 */
-	l->columns = rows > ONE_COLUMN_ROWS ? COLUMNS_MAX : 1;
-	while (l->columns > 1 && (width / l->columns < fixed_width + BAR_WIDTH_MIN ||
-				  (l->has_zones && l->columns > l->panel_count)))
-		l->columns--;
-	if (l->has_zones && l->columns == 3 && l->panel_count == 4)
-		l->columns = 2; /* two full rows of panels instead of 3 + 1 */
-	l->column_width = width / l->columns;
-	l->scale = (l->column_width - fixed_width) / highest_load;
+	chart->columns = rows > ONE_COLUMN_ROWS ? COLUMNS_MAX : 1;
+	while (chart->columns > 1 && (width / chart->columns < fixed_width + BAR_WIDTH_MIN ||
+				      (chart->has_zones && chart->columns > chart->panel_count)))
+		chart->columns--;
+	if (chart->has_zones && chart->columns == 3 && chart->panel_count == 4)
+		chart->columns = 2; /* two full rows of panels instead of 3 + 1 */
+	chart->column_width = width / chart->columns;
+	chart->scale = (chart->column_width - fixed_width) / highest_load;
 }
 
 /* --- Drawing */
@@ -406,39 +407,40 @@ static void explain_change(struct canvas *c)
 
 void load_chart_draw(struct canvas *c, const struct ring_loads *old, const struct ring_loads *new)
 {
-	struct load_chart l = { .canvas = c,
-				.old = old != NULL ? old : new,
-				.new = new,
-				.has_zones = new->zones.count > 1 };
-	uint32_t all_zones;
+	struct load_chart chart = { .canvas = c,
+				    .old = old != NULL ? old : new,
+				    .new = new,
+				    .has_zones = new->zones.count > 1 };
+	uint32_t zone_count;
 
-	make_panels(&l);
-	all_zones = l.panel_count;
+	make_panels(&chart);
+	zone_count = chart.panel_count;
 	/* For a very large ring, keep only the busiest zones, and shorten each zone's panel. */
-	l.panel_count = all_zones < LIMIT_DRAWN_ZONES ? all_zones : LIMIT_DRAWN_ZONES;
-	for (uint32_t i = 0; i < l.panel_count && l.bar_count > LIMIT_DRAWN_NODES; i++)
-		shorten_panel(&l.panels[i], LIMIT_DRAWN_NODES / l.panel_count);
-	choose_sizes(&l);
-	if (!l.has_zones)
-		split_panel(&l); /* into one panel for each column */
+	chart.panel_count = zone_count < LIMIT_DRAWN_ZONES ? zone_count : LIMIT_DRAWN_ZONES;
+	for (uint32_t i = 0; i < chart.panel_count && chart.bar_count > LIMIT_DRAWN_NODES; i++)
+		shorten_panel(&chart.panels[i], LIMIT_DRAWN_NODES / chart.panel_count);
+	choose_sizes(&chart);
+	if (!chart.has_zones)
+		split_panel(&chart); /* into one panel for each column */
 	if (old != NULL)
 		canvas_heading(c,
-			       l.has_zones ? "Load of each zone and node afterwards"
-					   : "Load of each node afterwards",
+			       chart.has_zones ? "Load of each zone and node afterwards"
+					       : "Load of each node afterwards",
 			       LEGEND " A circle marks the load before.");
 	else
-		canvas_heading(c, l.has_zones ? "Load of each zone and node" : "Load of each node",
+		canvas_heading(c,
+			       chart.has_zones ? "Load of each zone and node" : "Load of each node",
 			       LEGEND);
 	if (old != NULL)
 		explain_change(c);
-	draw_panels(&l);
-	if (all_zones > LIMIT_DRAWN_ZONES) {
+	draw_panels(&chart);
+	if (zone_count > LIMIT_DRAWN_ZONES) {
 		c->y += 2 * ROW_HEIGHT;
 		canvas_text_begin(c, CANVAS_LEFT, c->y - 4, TEXT_MUTED);
 		buf_addf(&c->svg, "Only the %d busiest of %u zones are shown.", LIMIT_DRAWN_ZONES,
-			 all_zones);
+			 zone_count);
 		canvas_text_end(c);
 	}
-	mem_free(l.bars);
-	mem_free(l.panels);
+	mem_free(chart.bars);
+	mem_free(chart.panels);
 }

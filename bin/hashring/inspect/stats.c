@@ -129,25 +129,30 @@ static enum exit_code count_records(void *arg, struct span *records, size_t coun
 /*
  * Return the highest load after a node or a zone fails and its replicas have been placed elsewhere,
  * relative to the fair shares before the failure. Return 0 if the remaining nodes cannot hold the
- * replicas. The argument that does not apply is UINT32_MAX.
+ * replicas. If a node fails, failed_zone is ZONES_NONE. If a zone fails, failed_node is UINT32_MAX.
  */
-static double load_without(const struct stats *s, uint32_t node, uint32_t zone)
+static double load_without(const struct stats *s, uint32_t failed_node, uint32_t failed_zone)
 {
 	const struct replica_choice *replicas = &s->config->replicas;
 	struct loaded_ring survivors = { .spec = s->loaded->spec };
 	uint32_t count = survivors.spec.node_count;
 	double *shares = mem_zalloc(count, sizeof(*shares)), highest_load = 0;
+	bool is_usable;
 
 	survivors.spec.nodes = mem_resize(NULL, count, sizeof(survivors.spec.nodes[0]));
 	for (uint32_t i = 0; i < count; i++) {
 		survivors.spec.nodes[i] = s->loaded->spec.nodes[i];
-		if (i == node || (zone != ZONES_NONE && s->zones.of[i] == zone))
+		if (i == failed_node ||
+		    (failed_zone != ZONES_NONE && s->zones.of[i] == failed_zone))
 			survivors.spec.nodes[i].state = RING_STATE_DOWN;
 	}
 	/* If the ring cannot be built, or spread as --spread requires, all shares remain 0. */
-	if (ring_new(&survivors.ring, &survivors.spec, (uint32_t)replicas->count, NULL) == 0 &&
-	    (replicas->spread < 0 ||
-	     zones_try_spread(&survivors, (enum zones_rule)replicas->spread, NULL) >= 0)) {
+	is_usable =
+		ring_new(&survivors.ring, &survivors.spec, (uint32_t)replicas->count, NULL) == 0;
+	if (is_usable && replicas->spread >= 0)
+		is_usable =
+			zones_try_spread(&survivors, (enum zones_rule)replicas->spread, NULL) >= 0;
+	if (is_usable) {
 		if (s->config->reads_keys)
 			measure_held_keys(s, survivors.ring, shares);
 		else

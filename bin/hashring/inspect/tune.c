@@ -135,6 +135,7 @@ static enum exit_code check_estimate(const struct ring *ring)
 	return EXIT_USAGE;
 }
 
+/* Run `hashring tune`. A layout whose number of points cannot be raised is a usage error. */
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct tune_config *c = given;

@@ -72,6 +72,7 @@ static double find_level(const struct zone_group *groups, uint32_t count, amount
 static void set_limits(struct zone_group *groups, uint32_t count, uint32_t replicas)
 {
 	for (uint32_t round = 0, placed = 0; round < replicas && placed < replicas; round++) {
+		/* Each group that has more than `round` nodes can supply one more replica. */
 		for (uint32_t i = 0; i < count; i++) {
 			placed += groups[i].count > round;
 			groups[i].most += groups[i].count > round;

@@ -118,16 +118,18 @@ static uint32_t least_loaded(const struct bounded *b, const uint32_t *nodes, uin
 static uint32_t choose(struct bounded *b, const uint32_t *candidates, const uint32_t *nodes,
 		       uint32_t found)
 {
-	uint32_t i = 0, node;
+	uint32_t first_usable = 0, node;
 
-	while (i < b->candidate_count &&
-	       (!has_room(b, candidates[i]) || ring_is_among(nodes, found, candidates[i])))
-		i++;
-	node = i < b->candidate_count ? candidates[i] : least_loaded(b, nodes, found);
+	while (first_usable < b->candidate_count &&
+	       (!has_room(b, candidates[first_usable]) ||
+		ring_is_among(nodes, found, candidates[first_usable])))
+		first_usable++;
+	node = first_usable < b->candidate_count ? candidates[first_usable]
+						 : least_loaded(b, nodes, found);
 	/* Count the replica as redirected if its node is not one of the key's own. */
 	if (!ring_is_among(candidates, b->replicas, node)) {
 		b->moved++;
-		b->spilled += i == b->candidate_count; /* no candidate could take it */
+		b->spilled += first_usable == b->candidate_count; /* no candidate could take it */
 	}
 	return node;
 }

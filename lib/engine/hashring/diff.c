@@ -268,24 +268,25 @@ static void add_random_keys(void *arg, const struct span *keys, size_t count)
  */
 static bool has_intact_zone(const struct ring_diff *d)
 {
-	struct map active, damaged;
+	struct map active_zones, damaged_zones;
 	bool is_intact;
 
-	map_init(&active, 0);
-	map_init(&damaged, 0);
+	map_init(&active_zones, 0);
+	map_init(&damaged_zones, 0);
 	for (uint32_t i = 0; i < d->old.loaded->spec.node_count; i++) {
 		struct span zone;
 
 		if (!loaded_ring_is_active(d->old.loaded, i))
-			continue; /* only such a node can lack a zone */
+			continue; /* it holds no replica, and may lack a zone */
 		zone = span_str(node_of(&d->old, i)->zone);
-		(void)map_add(&active, zone, 0); /* may be known */
+		(void)map_add(&active_zones, zone, 0); /* the map ignores a repeated zone */
 		if (has_failed(d, i))
-			(void)map_add(&damaged, zone, 0);
+			(void)map_add(&damaged_zones, zone, 0);
 	}
-	is_intact = damaged.count < d->replicas && damaged.count < active.count;
-	map_release(&active);
-	map_release(&damaged);
+	/* A key's replicas cover min(replicas, active zones) zones, so one must be undamaged. */
+	is_intact = damaged_zones.count < d->replicas && damaged_zones.count < active_zones.count;
+	map_release(&active_zones);
+	map_release(&damaged_zones);
 	return is_intact;
 }
 
@@ -324,6 +325,7 @@ void diff_add_all(struct ring_diff *d)
 	const struct ring *old = d->old.loaded->ring, *new = d->new.loaded->ring;
 
 	assert(d->listener == NULL);
+	/* Compare the rings arc by arc. If their layouts do not allow that, sample random keys. */
 	if (ring_compare(old, new, add_arc, d) < 0) {
 		d->totals.is_estimate = true;
 		keys_draw(add_random_keys, d);
@@ -336,6 +338,10 @@ void diff_add_all(struct ring_diff *d)
 		d->totals.estimate_problem = ring_estimate_problem(new);
 }
 
+/*
+ * Return the share of all replicas that would move if both rings were as even as possible: the sum
+ * of what each node of the new ring gains.
+ */
 static double ideal_share(const struct ring_diff *d)
 {
 	double *old = attainable_shares(d->old.loaded), *new = attainable_shares(d->new.loaded);
