@@ -95,6 +95,7 @@ struct span balance_uri_part(const struct balance *b, struct span uri)
 		uri.len = b->len;
 	if (!b->is_whole)
 		uri.len = span_find(uri, '?');
+	/* "depth N" keeps N path components, so cut the URI before slash number N + 1. */
 	for (size_t i = 0; b->depth > 0 && i < uri.len; i++)
 		if (uri.data[i] == '/' && ++slashes > b->depth)
 			return span_of(uri.data, i);

@@ -39,7 +39,7 @@ static bool find_node(struct span text, struct span node, struct cut *cut_out)
 
 		/* Like the parser, ignore the comment. */
 		line = ring_spec_without_comment(line);
-		/* Drop the last byte while it is whitespace, including CR. */
+		/* Remove trailing whitespace, including CR, but keep the indentation. */
 		while (line.len > 0 && span_trim(line).len < line.len &&
 		       span_trim(span_from(line, line.len - 1)).len == 0)
 			line.len--;

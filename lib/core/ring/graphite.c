@@ -131,8 +131,10 @@ int graphite_compare_nodes(const struct ring_spec *spec, uint32_t one, uint32_t 
 {
 	struct graphite_server a = server_of(&spec->nodes[one]), b = server_of(&spec->nodes[other]);
 	bool is_jump = spec->layout == RING_LAYOUT_CARBON_JUMP;
+	/* First compare the hosts, which jump_fnv1a_ch ignores. */
 	int order = is_jump ? 0 : span_compare(a.host, b.host);
 
+	/* Then fnv1a_ch compares ports, and the others instances (jump_fnv1a_ch as numbers). */
 	if (order == 0)
 		order = spec->layout == RING_LAYOUT_CARBON_FNV1A
 				? compare_numbers(a.port, b.port)

@@ -420,7 +420,10 @@ bool key_hash_mixes_well(enum ring_hash hash, uint64_t seed, bool is_avalanched)
 		{ RING_HASH_CRC32, true },
 	};
 
-	/* If a key has at most eight bytes, and its length equals the seed, bit 0 is always 0. */
+	/*
+	 * MurmurHash3 is biased with these seeds: if a key has at most eight bytes, and its length
+	 * equals the seed, bit 0 of its hash is always 0.
+	 */
 	if (hash == RING_HASH_MURMUR3 && seed >= 1 && seed <= 8)
 		return false;
 	for (size_t i = 0; i < ARRAY_COUNT(trusted); i++)

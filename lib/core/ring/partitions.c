@@ -245,21 +245,21 @@ void partitions_search(const struct ring_spec *spec, const bool *takes_keys, uin
  * fewest replicas so far. Consume its claim, and count the new replica in zone_uses. claims and
  * zones are indexed by claimant.
  */
-static uint32_t select_replica(const struct allocation *a, uint64_t *claims, const uint32_t *zones,
-			       uint32_t *zone_uses)
+static uint32_t select_replica(const struct allocation *race, uint64_t *claims,
+			       const uint32_t *zones, uint32_t *zone_uses)
 {
-	uint32_t fewest = UINT32_MAX, best = 0;
+	uint32_t fewest_uses = UINT32_MAX, best = 0;
 
-	for (uint32_t i = 0; i < a->count; i++) {
-		uint32_t used = zone_uses[zones[i]];
+	for (uint32_t i = 0; i < race->count; i++) {
+		uint32_t uses = zone_uses[zones[i]];
 
 		if (claims[i] == UNCLAIMED)
 			continue; /* already selected */
-		if (used > fewest)
-			continue;
-		if (used == fewest && claims[i] > claims[best])
+		if (uses > fewest_uses)
+			continue; /* the zone of the best so far has fewer replicas */
+		if (uses == fewest_uses && claims[i] > claims[best])
 			continue; /* the best so far claimed earlier */
-		fewest = used;
+		fewest_uses = uses;
 		best = i;
 	}
 	claims[best] = UNCLAIMED;
@@ -274,12 +274,12 @@ uint32_t *partitions_spread(const struct ring_spec *spec, const bool *takes_keys
 	struct allocation a = allocation_start(spec, takes_keys, 0, 1);
 	uint32_t *owners = mem_resize(NULL, (size_t)PARTITIONS * replicas, sizeof(*owners));
 	uint64_t *claims = mem_resize(NULL, a.count, sizeof(*claims));
-	uint32_t *own_zones = mem_resize(NULL, a.count, sizeof(*own_zones)); /* per claimant */
+	uint32_t *claimant_zones = mem_resize(NULL, a.count, sizeof(*claimant_zones));
 	/* The current partition's replicas in each zone. Zones never outnumber nodes. */
 	uint32_t *zone_uses = mem_zalloc(spec->node_count, sizeof(*zone_uses));
 
 	for (uint32_t i = 0; i < a.count; i++)
-		own_zones[i] = zones[a.claimants[i].node];
+		claimant_zones[i] = zones[a.claimants[i].node];
 	for (uint32_t p = 0; p < PARTITIONS; p++) {
 		uint32_t *nodes = &owners[(size_t)p * replicas];
 
@@ -288,13 +288,14 @@ uint32_t *partitions_spread(const struct ring_spec *spec, const bool *takes_keys
 			claims[i] = claim_of(&a, i, rank_of(&a.claimants[i].order, p));
 		for (uint32_t found = 0; found < replicas; found++)
 			nodes[found] =
-				a.claimants[select_replica(&a, claims, own_zones, zone_uses)].node;
+				a.claimants[select_replica(&a, claims, claimant_zones, zone_uses)]
+					.node;
 		/* Reset the counts for the next partition. */
 		for (uint32_t found = 0; found < replicas; found++)
 			zone_uses[zones[nodes[found]]] = 0;
 	}
 	mem_free(claims);
-	mem_free(own_zones);
+	mem_free(claimant_zones);
 	mem_free(zone_uses);
 	allocation_release(&a);
 	return owners;

@@ -203,17 +203,17 @@ static struct point *sort_by_digit(struct point *from, struct point *to, size_t 
  */
 static bool insert_points(struct point *points, size_t count)
 {
-	size_t left = 4 * count;
+	size_t moves_left = 4 * count;
 
 	for (size_t i = 1; i < count; i++) {
-		struct point p = points[i];
+		struct point point = points[i];
 		size_t to = i;
 
-		for (; to > 0 && points[to - 1].at > p.at && left > 0; to--, left--)
+		for (; to > 0 && points[to - 1].at > point.at && moves_left > 0; to--, moves_left--)
 			points[to] = points[to - 1];
-		points[to] = p;
+		points[to] = point;
 	}
-	return left > 0;
+	return moves_left > 0;
 }
 
 /*
@@ -247,6 +247,10 @@ static int compare_server_names(const struct ring_spec *spec, uint32_t a, uint32
 	return memcmp(name_a, name_b, size_a);
 }
 
+/*
+ * Compare two node indexes, for qsort_r, in the order in which the layout of the spec `arg`
+ * arranges its nodes. Ties, and all nodes of the other layouts, keep the order of the ring file.
+ */
 static int compare_nodes(const void *left, const void *right, void *arg)
 {
 	const struct ring_spec *spec = arg;

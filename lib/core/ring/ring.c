@@ -133,7 +133,10 @@ static void find_by_key(const struct ring *ring, struct span key, uint32_t *node
 		find_by_rehash(ring, key, nodes);
 }
 
-/* Compute the nodes of a hash, for layouts that do not use arcs. */
+/*
+ * Compute the nodes of a hash, for layouts that do not use arcs. The layouts rendezvous and tree
+ * have `straws`, and those that take the hash modulo a number have `remainder.ranges`.
+ */
 static void find_by_hash(const struct ring *ring, uint64_t hash, uint32_t *nodes)
 {
 	if (ring->layout == RING_LAYOUT_MULTI_PROBE)
@@ -192,29 +195,30 @@ static uint32_t count_point_owners(const struct ring *ring, const struct ring_sp
  */
 static int check_replicas(const struct ring *ring, const struct ring_spec *spec, struct err *err)
 {
-	uint32_t replicas = ring->replicas, active = 0;
+	uint32_t replicas = ring->replicas, active_count = 0;
 	bool needs_exact_count;
 
 	for (uint32_t i = 0; i < ring->node_count; i++)
-		active += ring->takes_keys[i] ? 1 : 0;
+		active_count += ring->takes_keys[i] ? 1 : 0;
 	/*
 	 * In some layouts, an active node can lose all its points in collisions, and must then not
 	 * be counted. Finding that out is slow, so do it only if it can change the result. It
 	 * cannot if there are too few nodes anyway, or if all nodes are active and one replica
 	 * suffices.
 	 */
-	needs_exact_count = replicas > 1 || active < ring->node_count;
-	if (needs_exact_count && active >= replicas && can_lose_all_points(ring->layout))
-		active = count_point_owners(ring, spec);
+	needs_exact_count = replicas > 1 || active_count < ring->node_count;
+	if (needs_exact_count && active_count >= replicas && can_lose_all_points(ring->layout))
+		active_count = count_point_owners(ring, spec);
 	if (ring_is_kafka(ring->layout) && replicas > 1)
 		return err_set(err, -EBADMSG, "layout %s gives a key one partition, not %u",
 			       ring_layout_names[ring->layout], replicas);
-	if (active == 0)
+	if (active_count == 0)
 		return err_set(err, -EBADMSG, "no node that is up has a point");
-	if (active < replicas)
+	if (active_count < replicas)
 		return err_set(err, -EBADMSG,
 			       "%u replicas requested, but only %u node%s receive%s keys", replicas,
-			       active, num_plural(active), active == 1 ? "s" : "");
+			       active_count, num_plural(active_count),
+			       active_count == 1 ? "s" : "");
 	if (ring->points > LIMIT_RING_TABLE / replicas)
 		return err_set(err, -EBADMSG, "%zu points with %u replicas are too many",
 			       ring->points, replicas);
@@ -426,7 +430,9 @@ struct span ring_hashed_part(const struct ring *ring, struct span key)
 	inside_len = span_find(inside, ring->tag_close);
 	if (ring->tag_open == '\0' || open_index >= key.len)
 		return key; /* no tag is configured, or none starts in the key */
-	return inside_len > 0 && inside_len < inside.len ? span_of(inside.data, inside_len) : key;
+	if (inside_len == 0 || inside_len >= inside.len)
+		return key; /* the tag is empty, or is not closed */
+	return span_of(inside.data, inside_len);
 }
 
 size_t ring_count_valid_keys(const struct ring *ring, const struct span *keys, size_t count)
@@ -681,6 +687,10 @@ void ring_map_some(struct ring *ring, const struct ring_spec *spec, const struct
 {
 	bool can_search = ring->layout == RING_LAYOUT_RING || ring->layout == RING_LAYOUT_BALANCED;
 
+	/*
+	 * Two layouts can search for a key without tables, which is faster only for the first
+	 * SEARCHED_MAX keys. ring->searched counts the keys that were looked up in that way.
+	 */
 	if (ring->has_tables || !can_search || count > SEARCHED_MAX - ring->searched) {
 		if (!ring->has_tables)
 			build_tables(ring, spec);

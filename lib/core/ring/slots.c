@@ -68,16 +68,16 @@ static int distribute_slots(struct ring_spec *spec, struct err *err)
 		 * Round the node's last slot to the nearest integer, as lroundf would, without
 		 * libm.
 		 */
-		long last = (long)((double)(exact_start + slots_per_node - 1) + 0.5);
+		long last_slot = (long)((double)(exact_start + slots_per_node - 1) + 0.5);
 		/* The rounding errors add up, so reserve a slot for each remaining node. */
-		long last_max = (long)(RING_SLOTS - (spec->node_count - node));
+		long last_slot_max = (long)(RING_SLOTS - (spec->node_count - node));
 
-		if (node == spec->node_count - 1 || last > last_max)
-			last = last_max;
+		if (node == spec->node_count - 1 || last_slot > last_slot_max)
+			last_slot = last_slot_max;
 		/* Every node gets at least one slot. */
 		do
 			spec->slots[slot++] = (int32_t)node;
-		while ((long)slot <= last);
+		while ((long)slot <= last_slot);
 		exact_start += slots_per_node;
 	}
 	return 0;

@@ -266,30 +266,31 @@ static uint32_t count_used(const struct straws *s, uint32_t item, const struct d
 
 /*
  * Return the child of zone with the shortest straw, among the children that have supplied the
- * fewest of the key's nodes so far. d lists those nodes. As a link between items, ROOT means none.
+ * fewest of the key's nodes so far. `drawn` lists those nodes. As a link between items, ROOT means
+ * none.
  */
 static uint32_t draw_item(const struct straws *s, uint32_t zone, uint64_t hash,
-			  const struct drawn *d)
+			  const struct drawn *drawn)
 {
 	struct straw best = { .item = ROOT };
-	uint32_t fewest = LIMIT_RING_REPLICAS;
+	uint32_t fewest_used = LIMIT_RING_REPLICAS;
 
 	for (uint32_t i = s->items[zone].child; i != ROOT; i = s->items[i].sibling) {
 		const struct item *item = &s->items[i];
 		/* A shortcut for a key's first node, when nothing has been selected yet. */
-		bool is_trivially_unused = d->count == 0 && item->active_count > 0;
-		uint32_t used = is_trivially_unused ? 0 : count_used(s, i, d);
+		bool is_trivially_unused = drawn->count == 0 && item->active_count > 0;
+		uint32_t used = is_trivially_unused ? 0 : count_used(s, i, drawn);
 		struct straw straw;
 
-		if (used > fewest)
+		if (used > fewest_used)
 			continue; /* includes UINT32_MAX, for a child that cannot supply a node */
 		straw = (struct straw){ .item = i,
 					.draw = splitmix_of(hash ^ item->seed),
 					.weight = item->weight,
 					.length = -1 }; /* computed only if is_shorter needs it */
-		if (used < fewest || is_shorter(&straw, &best))
+		if (used < fewest_used || is_shorter(&straw, &best))
 			best = straw;
-		fewest = used;
+		fewest_used = used;
 	}
 	assert(best.item != ROOT);
 	return best.item;
@@ -300,10 +301,12 @@ void straws_nodes(const struct straws *s, uint64_t hash, uint32_t count, uint32_
 	for (struct drawn d = { .nodes = nodes }; d.count < count; d.count++) {
 		uint32_t item = ROOT;
 
+		/* Start a new round once every zone has supplied a node or has none left. */
 		if (!can_supply(s, ROOT, &d)) {
 			d.round++;
 			d.round_start = d.count;
 		}
+		/* Descend from the root, drawing one child at each level, until it is a node. */
 		do
 			item = draw_item(s, item, hash, &d);
 		while (s->items[item].child != ROOT);
@@ -325,19 +328,20 @@ struct exposure {
 /* Compute the exposure of a zone, or of the root, from those of its children. */
 static void expose_zone(const struct straws *s, uint32_t zone, struct exposure *exposures)
 {
-	uint32_t child_max = UINT32_MAX;
+	uint32_t per_child_max = UINT32_MAX;
 
 	/*
 	 * A child with a spare node can always supply a node. draw_item prefers the least used
 	 * child, so no sibling gets more than one node ahead of such a child.
 	 */
 	for (uint32_t i = s->items[zone].child; i != ROOT; i = s->items[i].sibling)
-		if (exposures[i].has_spare && exposures[i].failed_max < child_max)
-			child_max = exposures[i].failed_max + 1;
+		if (exposures[i].has_spare && exposures[i].failed_max < per_child_max)
+			per_child_max = exposures[i].failed_max + 1;
 	for (uint32_t i = s->items[zone].child; i != ROOT; i = s->items[i].sibling) {
 		uint32_t failed_max = exposures[i].failed_max;
 
-		exposures[zone].failed_max += failed_max < child_max ? failed_max : child_max;
+		exposures[zone].failed_max +=
+			failed_max < per_child_max ? failed_max : per_child_max;
 		exposures[zone].has_spare |= exposures[i].has_spare;
 	}
 }
@@ -347,7 +351,11 @@ bool straws_must_have_survivor(const struct straws *s, const bool *has_failed, u
 	struct exposure *exposures = mem_zalloc(s->count, sizeof(exposures[0]));
 	bool has_survivor;
 
-	/* In one round, a zone supplies only one of its own nodes, so count only its first. */
+	/*
+	 * Bound the number of failed nodes that the first round can select (failed_max). A zone
+	 * supplies only one of its own nodes in a round, so count only its first failed node. Nodes
+	 * directly under the root have no zone, and all count.
+	 */
 	for (uint32_t i = ROOT + 1; i < s->count; i++) {
 		const struct item *item = &s->items[i];
 		bool is_active_node = item->child == ROOT && item->active_count > 0;
@@ -358,7 +366,10 @@ bool straws_must_have_survivor(const struct straws *s, const bool *has_failed, u
 			exposures[item->parent].has_failed_child = item->parent != ROOT;
 		}
 	}
-	/* Children have higher indexes than their parent, and so are visited first. */
+	/*
+	 * Find the spare nodes, which are active and have no failure in their own zone, and total
+	 * each zone. Children have higher indexes than their parent, and so are visited first.
+	 */
 	for (uint32_t i = (uint32_t)s->count - 1; i != ROOT; i--) {
 		const struct item *item = &s->items[i];
 
@@ -368,6 +379,7 @@ bool straws_must_have_survivor(const struct straws *s, const bool *has_failed, u
 			exposures[i].has_spare = !exposures[item->parent].has_failed_child;
 	}
 	expose_zone(s, ROOT, exposures);
+	/* The first round reaches a node that has not failed before it has selected count nodes. */
 	has_survivor = exposures[ROOT].has_spare && exposures[ROOT].failed_max < count;
 	mem_free(exposures);
 	return has_survivor;

@@ -242,32 +242,33 @@ static bool is_duplicate(const struct haproxy_server *s, const struct haproxy_se
 static void add_server(struct haproxy_parser *p, struct span keyword, struct span rest)
 {
 	struct sections *sections = p->sections;
-	struct haproxy_server s = p->settings.default_server;
+	struct haproxy_server server = p->settings.default_server;
 	const struct haproxy_server *first_with_name;
 
-	if (!cut_word(&rest, &s.name) || !cut_word(&rest, &s.address)) {
+	if (!cut_word(&rest, &server.name) || !cut_word(&rest, &server.address)) {
 		sections_refuse_unsupported(sections, keyword);
 		return;
 	}
-	s.backend = sections->section;
-	read_server_words(p, &s, rest);
-	first_with_name = index_server(p->index, &s);
+	server.backend = sections->section;
+	read_server_words(p, &server, rest);
+	first_with_name = index_server(p->index, &server);
 	/*
 	 * A repeated name is an error, except after an unsupported line such as .if, where haproxy
 	 * may use only one of the two servers.
 	 */
-	if (is_duplicate(&s, first_with_name) && p->settings.unsupported.data == NULL)
-		sections_report_invalid(sections, s.name, "duplicate server name");
-	s.is_disabled = starts_disabled(p, &s);
-	if (!s.is_disabled && keywords_have_any("none", s.init_addr) &&
-	    ring_is_host_name(s.address))
+	if (is_duplicate(&server, first_with_name) && p->settings.unsupported.data == NULL)
+		sections_report_invalid(sections, server.name, "duplicate server name");
+	server.is_disabled = starts_disabled(p, &server);
+	/* "init-addr none" lets haproxy start although the server's name does not resolve. */
+	if (!server.is_disabled && keywords_have_any("none", server.init_addr) &&
+	    ring_is_host_name(server.address))
 		sections_warn_hint(
-			sections, s.address,
+			sections, server.address,
 			"with init-addr none, this server gets no keys if its name does not "
 			"resolve",
 			"in that case, give its node state=down");
 	p->servers = mem_room(p->servers, p->server_count, &p->server_cap, sizeof(p->servers[0]));
-	p->servers[p->server_count++] = s;
+	p->servers[p->server_count++] = server;
 }
 
 static bool is_usable(const struct haproxy_server *s)
@@ -355,11 +356,14 @@ const char *haproxy_balance_validate(struct span balance)
 	struct span rest = balance, method, word;
 	struct balance parsed;
 
-	if (balance_parse(balance, &parsed) || !cut_word(&rest, &method))
+	if (balance_parse(balance, &parsed))
+		return NULL; /* "source" or "uri", which a ring reproduces */
+	if (!cut_word(&rest, &method))
 		return NULL;
 	/* balance_parse has failed, so these two methods must have an invalid option. */
 	if (keywords_have("source uri", method))
 		return "unknown balance option";
+	/* In "hash EXPRESSION", the last term of the expression must be known to yield text. */
 	if (keywords_have("hash", method) &&
 	    !(cut_word(&rest, &word) &&
 	      keywords_have(TEXT_SAMPLES, without_arguments(last_term(word)))))
@@ -407,8 +411,10 @@ bool haproxy_needs_http(struct span balance)
 
 	if (!cut_word(&balance, &method))
 		return false;
+	/* Except for "hash EXPRESSION", the name of the method decides. */
 	if (!keywords_have("hash", method) || !cut_word(&balance, &expression))
 		return keywords_have("hdr uri url_param", without_arguments(method));
+	/* An expression needs HTTP if it starts with a fetch that reads the request. */
 	while (span_word(&prefixes, &prefix))
 		if (span_starts(expression, prefix))
 			return true;

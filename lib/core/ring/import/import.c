@@ -43,29 +43,29 @@ enum {
  */
 static void read_redis(struct sections *sections, struct span text)
 {
-	struct span line, words[REDIS_FIELDS], slots;
+	struct span line, words[REDIS_FIELDS], range;
 
 	sections_begin(sections, SPAN_LITERAL("cluster"));
 	while (span_cut(&text, '\n', &line)) {
 		size_t count = 0;
-		bool is_first = true;
+		bool is_first_range = true;
 
 		line = span_trim(line);
 		while (count < REDIS_FIELDS && span_word(&line, &words[count]))
 			count++;
 		if (count < REDIS_FIELDS || !keywords_have_any("master", words[REDIS_FLAGS]))
-			continue;
+			continue; /* not the line of a master */
 		if (span_trim(line).len == 0 &&
 		    keywords_have_any("fail noaddr", words[REDIS_FLAGS]))
 			continue; /* a failed or replaced master that has no slots */
 		sections->layout = SPAN_LITERAL("redis");
 		sections_begin_node(sections, span_of(words[REDIS_ADDRESS].data,
 						      span_find(words[REDIS_ADDRESS], '@')));
-		for (; span_word(&line, &slots); is_first = false) {
-			if (slots.data[0] == '[')
+		for (; span_word(&line, &range); is_first_range = false) {
+			if (range.data[0] == '[')
 				continue; /* a migrating slot */
-			buf_add_str(&sections->nodes, is_first ? " slots=" : ",");
-			buf_add(&sections->nodes, slots);
+			buf_add_str(&sections->nodes, is_first_range ? " slots=" : ",");
+			buf_add(&sections->nodes, range);
 		}
 		buf_add_char(&sections->nodes, '\n');
 	}

@@ -34,18 +34,18 @@ static struct span cut_word(struct span *rest)
 {
 	struct span text = *rest;
 	/* The number of quote characters on each side of the word, 0 or 1. */
-	size_t quotes = text.data[0] == '"' || text.data[0] == '\'', i = quotes;
+	size_t quote_len = text.data[0] == '"' || text.data[0] == '\'', end = quote_len;
 
-	while (i < text.len) {
-		if (quotes > 0 && text.data[i] == text.data[0])
+	while (end < text.len) {
+		if (quote_len > 0 && text.data[end] == text.data[0])
 			break; /* the closing quote */
-		if (quotes == 0 && ends_word(text, i))
+		if (quote_len == 0 && ends_word(text, end))
 			break;
 		/* A backslash protects the next character. */
-		i += text.data[i] == '\\' && i + 1 < text.len ? 2 : 1;
+		end += text.data[end] == '\\' && end + 1 < text.len ? 2 : 1;
 	}
-	*rest = span_from(text, i + quotes);
-	return span_of(text.data + quotes, i - quotes);
+	*rest = span_from(text, end + quote_len);
+	return span_of(text.data + quote_len, end - quote_len);
 }
 
 bool nginx_cut_directive(struct span *text, struct nginx_directive *out)

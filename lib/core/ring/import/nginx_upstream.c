@@ -153,13 +153,16 @@ static void set_hash(struct sections *sections, const struct nginx_directive *d)
 /* Return true if d lacks its semicolon, and so runs into the next directive or a brace. */
 static bool is_unterminated(const struct nginx_directive *d)
 {
-	/* A first argument is often a name, which may equal that of a directive. */
-	size_t first = keywords_have("ip_hash least_conn ntlm random", d->words[0]) ? 1 : 2;
+	/*
+	 * Look for the name of a directive among the arguments. Skip the first argument, which may
+	 * be any name, except in these four directives, which can stand without one.
+	 */
+	size_t first_suspect = keywords_have("ip_hash least_conn ntlm random", d->words[0]) ? 1 : 2;
 
 	if (d->count >= 3 && keywords_have("random", d->words[0]) &&
 	    keywords_have("two", d->words[1]) && keywords_have("least_conn", d->words[2]))
-		first = 3; /* here, least_conn is an argument */
-	for (size_t i = first; i < d->count; i++)
+		first_suspect = 3; /* here, least_conn is an argument */
+	for (size_t i = first_suspect; i < d->count; i++)
 		if (keywords_have(PLACEMENT_DIRECTIVES " " OTHER_DIRECTIVES, d->words[i]))
 			return true;
 	return d->end != ';';

@@ -163,31 +163,32 @@ static struct span read_setting(struct sections *sections, struct yaml_line line
 
 void twemproxy_read(struct sections *sections, struct span text)
 {
-	struct span key = SPAN_LITERAL(""); /* of the pool's latest setting; empty if none */
+	struct span last_key = SPAN_LITERAL(""); /* of the current pool; empty if it has none yet */
 	struct yaml_line line;
-	struct map keys;
+	struct map pool_keys;
 
-	map_init(&keys, 0);
+	map_init(&pool_keys, 0);
 	while (cut_line(&text, &line)) {
 		if (line.text.data[0] == '-') {
-			/* A list item. Under an unknown key it is ignored, like that key. */
-			if (keywords_have("servers", key))
+			/* A list item belongs under "servers". Under an unknown key, ignore it. */
+			if (keywords_have("servers", last_key))
 				add_server(sections, line.text);
-			else if (key.len == 0 || keywords_have(PLACEMENT_KEYS " " OTHER_KEYS, key))
+			else if (last_key.len == 0 ||
+				 keywords_have(PLACEMENT_KEYS " " OTHER_KEYS, last_key))
 				sections_report_invalid(sections, line.text,
 							"expected servers: before this line");
 		} else if (line.indent > 0) {
-			key = read_setting(sections, line, &text, &keys);
+			last_key = read_setting(sections, line, &text, &pool_keys);
 		} else {
 			/* A line that is not indented starts a pool. */
 			sections_end(sections);
 			sections_begin(sections,
 				       span_of(line.text.data, span_find(line.text, ':')));
 			sections->layout = SPAN_LITERAL("twemproxy"); /* ketama is the default */
-			key.len = 0;
-			map_release(&keys); /* this leaves the map empty and usable */
+			last_key.len = 0;
+			map_release(&pool_keys); /* this leaves the map empty and usable */
 		}
 	}
 	sections_end(sections);
-	map_release(&keys);
+	map_release(&pool_keys);
 }
