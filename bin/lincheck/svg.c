@@ -298,7 +298,7 @@ static void finish(struct drawing *d)
 void svg_draw_window(struct svg *svg, const struct history *h, struct history_part part,
 		     const struct history_window *window)
 {
-	size_t before_count = 0, within_count = 0, skipped_before, skipped_within;
+	size_t before_count = 0, within_count = 0, excess_before, excess_within;
 	struct drawing d;
 
 	start(&d, svg, h, part.count);
@@ -313,18 +313,18 @@ void svg_draw_window(struct svg *svg, const struct history *h, struct history_pa
 			before_count++;
 	}
 	/* Select the last operations of each kind, by skipping the excess at the beginning. */
-	skipped_before = before_count > CONTEXT_OPERATIONS ? before_count - CONTEXT_OPERATIONS : 0;
-	skipped_within =
+	excess_before = before_count > CONTEXT_OPERATIONS ? before_count - CONTEXT_OPERATIONS : 0;
+	excess_within =
 		within_count > LIMIT_DRAWN_OPERATIONS ? within_count - LIMIT_DRAWN_OPERATIONS : 0;
 	for (size_t i = 0; i < part.count; i++) {
 		const struct history_op *op = &part.ops[i];
 		bool is_within = history_window_relation(window, op) == HISTORY_WITHIN;
-		size_t *skipped = is_within ? &skipped_within : &skipped_before;
+		size_t *excess = is_within ? &excess_within : &excess_before;
 
 		if (!is_within && op->invoked >= window->start)
 			continue; /* neither in the window nor before it */
-		if (*skipped > 0)
-			--*skipped;
+		if (*excess > 0)
+			--*excess;
 		else
 			d.ops[d.count++] = op;
 	}

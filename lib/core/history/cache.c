@@ -155,12 +155,12 @@ enum history_visit history_cache_visit(struct history_cache *c, struct history_k
 	 * end.
 	 */
 	for (link = &slot->first; *link != 0;) {
-		const uint64_t *known = &c->sets[(*link - 1) * c->set_words];
+		const uint64_t *visited_set = &c->sets[(*link - 1) * c->set_words];
 
 		/* The search has been here before, and had used no more than it has now. */
-		if (is_subset(known, set, c->set_words))
+		if (is_subset(visited_set, set, c->set_words))
 			return HISTORY_VISIT_KNOWN;
-		if (!is_subset(set, known, c->set_words)) {
+		if (!is_subset(set, visited_set, c->set_words)) {
 			link = &c->nexts[*link - 1];
 			continue; /* neither set contains the other */
 		}

@@ -70,7 +70,10 @@ struct check {
 	bool is_marked; /* `useful_in` is up to date for the current configuration */
 };
 
-/* Return true if linearizing op would prevent an available pending operation from taking effect. */
+/*
+ * Return true if linearizing op would make an unused pending operation expire: that operation can
+ * still take effect now, but it returned before op was called, and so cannot follow op.
+ */
 static bool expires_pending(const struct search_state *s, const struct history_op *op)
 {
 	for (uint32_t i = 0; s->has_expiring && i < s->class_count; i++) {
@@ -164,22 +167,22 @@ static bool next_choice(struct search_state *s, uint32_t first_return, struct se
  */
 static bool makes_pending_needless(const struct search_state *s, const struct search_step *step)
 {
-	const struct search_frame *previous = s->depth == 0 ? NULL : &s->frames[s->depth - 1];
+	const struct search_frame *last_frame = s->depth == 0 ? NULL : &s->frames[s->depth - 1];
 	const struct history_op *op = search_op_of(s, step->kind, step->index)->op;
 	const struct search_op *pending;
 	struct history_state state;
 
-	if (previous == NULL || previous->step.kind != SEARCH_PENDING)
+	if (last_frame == NULL || last_frame->step.kind != SEARCH_PENDING)
 		return false;
 	/* Apply op to the state before the pending operation. */
-	if (!history_step(op, &previous->before, &state))
+	if (!history_step(op, &last_frame->before, &state))
 		return false; /* op is valid only after the pending operation */
 	if (history_state_equal(&state, &step->after))
 		return true; /* the pending operation can be omitted */
-	if (step->kind == SEARCH_PENDING && step->index >= previous->step.index)
-		return false; /* of two pending operations that commute, keep this order */
+	if (step->kind == SEARCH_PENDING && step->index >= last_frame->step.index)
+		return false; /* two pending operations may always follow in class order */
 	/* Check that the pending operation could follow op instead, with the same result. */
-	pending = search_op_before(s, previous);
+	pending = search_op_before(s, last_frame);
 	return op->invoked < pending->expires && history_step(pending->op, &state, &state) &&
 	       history_state_equal(&state, &step->after);
 }
@@ -190,15 +193,16 @@ static bool makes_pending_needless(const struct search_state *s, const struct se
  */
 static bool loses_needed_value(const struct search_state *s, const struct search_step *step)
 {
-	const struct search_op *o = search_op_of(s, step->kind, step->index), *reader, *writer;
+	const struct search_op *candidate = search_op_of(s, step->kind, step->index);
+	const struct search_op *reader, *writer;
 
-	/* No known value is overwritten with a different one. */
-	if (s->current_value == SEARCH_NO_VALUE || o->written_value == SEARCH_NO_VALUE ||
-	    o->written_value == s->current_value)
+	/* The rule applies only if the step replaces a known value with a different one. */
+	if (s->current_value == SEARCH_NO_VALUE || candidate->written_value == SEARCH_NO_VALUE ||
+	    candidate->written_value == s->current_value)
 		return false;
 	/* Find the operation that needs the value soonest, other than this step. */
 	reader = search_op_at(s, s->readers[s->current_value].next);
-	if (reader == o)
+	if (reader == candidate)
 		reader = search_op_at(s, s->readers[s->readers[s->current_value].next].next);
 	/* The earliest operation that could restore the value must be called in time. */
 	writer = search_op_at(s, s->writers[s->current_value].next);
@@ -211,10 +215,13 @@ static bool loses_needed_value(const struct search_state *s, const struct search
  */
 static bool has_earlier_equivalent(const struct search_state *s, const struct search_step *step)
 {
-	const struct search_op *o = search_op_of(s, step->kind, step->index), *other;
+	const struct search_op *candidate = search_op_of(s, step->kind, step->index), *other;
 	uint32_t at = s->entries[SEARCH_HEAD].next;
 
-	/* Visit the eligible operations. The rule applies only to completed ones. */
+	/*
+	 * The rule applies only to a completed operation. Compare it with the eligible ones, whose
+	 * calls precede the first remaining return.
+	 */
 	for (; step->kind == SEARCH_COMPLETED && !s->entries[at].is_return;
 	     at = s->entries[at].next) {
 		other = &s->completed[s->entries[at].completed];
@@ -222,8 +229,9 @@ static bool has_earlier_equivalent(const struct search_state *s, const struct se
 		 * If pending operations can expire, other must also have been called earlier.
 		 * Otherwise, linearizing it first could make one of them expire sooner.
 		 */
-		if (other->effect == o->effect && other->op->returned < o->op->returned &&
-		    (other->op->invoked < o->op->invoked || !s->has_expiring))
+		if (other->effect == candidate->effect &&
+		    other->op->returned < candidate->op->returned &&
+		    (other->op->invoked < candidate->op->invoked || !s->has_expiring))
 			return true;
 	}
 	return false;
@@ -260,15 +268,17 @@ static void mark_useful(struct check *c, uint32_t first_return)
 		has_grown = false;
 		for (uint32_t i = 0; i < s->class_count; i++) {
 			const struct search_class *class = &s->classes[i];
-			const struct search_op *o = &s->pending[class->first];
+			const struct search_op *pending = &s->pending[class->first];
 
 			if (class->taken == class->count)
 				continue; /* all its operations are in use */
-			if (o->required_value == SEARCH_NO_VALUE)
+			if (pending->required_value == SEARCH_NO_VALUE)
 				continue; /* not a swap */
-			if (is_useful(c, o->required_value) || !is_useful(c, o->written_value))
+			if (is_useful(c, pending->required_value))
+				continue; /* marked already */
+			if (!is_useful(c, pending->written_value))
 				continue;
-			c->useful_in[o->required_value] = c->generation;
+			c->useful_in[pending->required_value] = c->generation;
 			has_grown = true;
 		}
 	}

@@ -58,6 +58,10 @@ static int read_members(struct history_event_reader *r, struct span line,
 	return json.error == 0 ? 0 : err_set(why, -EBADMSG, "not JSON: %s", json.reason.text);
 }
 
+/*
+ * Return the kind of the JSON value whose raw text is `whole`, and store its text, which is
+ * unescaped for a string. An absent member, whose raw text is empty, counts as null.
+ */
 static enum json_pull_kind read_value(struct history_event_reader *r, struct span whole,
 				      struct span *text)
 {

@@ -118,10 +118,14 @@ static struct mark *find_unknown_change(const struct revision_check *c, uint64_t
 		else
 			high = middle;
 	}
-	for (; low < c->unknown_count && c->unknown[low]->value == value; low++)
-		if ((c->unknown[low]->revision == 0 || c->unknown[low]->revision == revision) &&
-		    c->unknown[low]->op->invoked < reader->returned)
-			return c->unknown[low];
+	for (; low < c->unknown_count && c->unknown[low]->value == value; low++) {
+		struct mark *change = c->unknown[low];
+
+		if (change->revision != 0 && change->revision != revision)
+			continue; /* it has been placed at another revision */
+		if (change->op->invoked < reader->returned)
+			return change;
+	}
 	return NULL;
 }
 
@@ -176,21 +180,23 @@ static bool check_read(const struct revision_check *c, const struct mark *m)
  * unknown outcome that no read observed. Such a change is placed just before the swap, so that it
  * cannot explain a second one. If it is a swap too, its own expected value is checked in turn.
  */
-static bool check_swap(struct revision_check *c, const struct mark *m)
+static bool check_swap(struct revision_check *c, const struct mark *swap)
 {
-	size_t until = changes_until(c, m->revision - 1);
-	const struct mark *last = until == 0 ? NULL : c->changes[until - 1];
+	size_t earlier_count = changes_until(c, swap->revision - 1);
+	const struct mark *last = earlier_count == 0 ? NULL : c->changes[earlier_count - 1];
 	uint64_t last_value = last == NULL ? NIL : last->value;
 	uint64_t last_revision = last == NULL ? 0 : last->revision;
 
-	while (m->op->verb->kind == HISTORY_SWAP && m->op->in != last_value) {
-		struct mark *cause = find_unknown_change(c, m->op->in, /* revision */ 0, m->op);
+	while (swap->op->verb->kind == HISTORY_SWAP && swap->op->in != last_value) {
+		struct mark *cause =
+			find_unknown_change(c, swap->op->in, /* revision */ 0, swap->op);
 
-		if (cause == NULL || m->revision - 1 == last_revision)
-			return fail(c->fault, "swaps a value other than the current one", m->op,
+		/* The cause must exist, and needs a free revision between `last` and the swap. */
+		if (cause == NULL || swap->revision - 1 == last_revision)
+			return fail(c->fault, "swaps a value other than the current one", swap->op,
 				    last == NULL ? NULL : last->op);
-		cause->revision = m->revision - 1;
-		m = cause;
+		cause->revision = swap->revision - 1;
+		swap = cause;
 	}
 	return true;
 }
@@ -251,20 +257,20 @@ static bool check_real_time_order(struct mark *marks, size_t count, struct histo
 		returns[i] = &marks[i];
 	qsort(returns, count, sizeof(returns[0]), by_return);
 	for (size_t i = 0; i < count && holds; i++) {
-		const struct mark *m = &marks[i];
+		const struct mark *mark = &marks[i];
 
 		/* Find the highest revision among the responses that preceded this call. */
-		for (; returns[next_return]->op->returned < m->op->invoked; next_return++)
+		for (; returns[next_return]->op->returned < mark->op->invoked; next_return++)
 			if (newest == NULL || returns[next_return]->revision > newest->revision)
 				newest = returns[next_return];
 		if (newest == NULL)
-			continue;
-		if (m->revision == 0)
+			continue; /* no response preceded it */
+		if (mark->revision == 0)
 			continue; /* its outcome is unknown, and no read or swap observed it */
-		if (m->revision < newest->revision ||
-		    (m->is_change && m->revision == newest->revision))
+		if (mark->revision < newest->revision ||
+		    (mark->is_change && mark->revision == newest->revision))
 			holds = fail(fault, "is older than a response that preceded its call",
-				     m->op, newest->op);
+				     mark->op, newest->op);
 	}
 	mem_free(returns);
 	return holds;

@@ -238,6 +238,10 @@ static int compare_pending(const void *a, const void *b)
 	return r != 0 ? r : compare_numbers(one->op->invoked, two->op->invoked);
 }
 
+/*
+ * Sort the pending operations, and group them into classes of interchangeable operations, which
+ * have the same effect and expiry. Also allocate the bit set of those in use.
+ */
 static void classify(struct search_state *s)
 {
 	s->classes = mem_zalloc(s->pending_count, sizeof(s->classes[0]));
@@ -373,11 +377,11 @@ static struct history_key random_key(uint64_t seed)
 				     .high = splitmix_of(2 * seed + 2) };
 }
 
-/* Unlink an item from its list if is_out, and otherwise put it back in its former place. */
-static void set_unlinked(struct search_link *links, uint32_t at, bool is_out)
+/* Unlink an item from its list if should_unlink, and otherwise put it back in its former place. */
+static void set_unlinked(struct search_link *links, uint32_t at, bool should_unlink)
 {
-	links[links[at].previous].next = is_out ? links[at].next : at;
-	links[links[at].next].previous = is_out ? links[at].previous : at;
+	links[links[at].previous].next = should_unlink ? links[at].next : at;
+	links[links[at].next].previous = should_unlink ? links[at].previous : at;
 }
 
 /*
@@ -408,26 +412,26 @@ static void set_linearized(struct search_state *s, uint32_t completed, bool is_t
 }
 
 /*
- * Put the next pending operation of a class to use if is_taken, and otherwise undo the last use. A
+ * Put the next pending operation of a class to use if is_used, and otherwise undo the last use. A
  * class's operations are used in order, and class->taken counts those in use.
  */
-static void set_pending_used(struct search_state *s, uint32_t class_index, bool is_taken)
+static void set_pending_used(struct search_state *s, uint32_t class_index, bool is_used)
 {
 	struct search_class *class = &s->classes[class_index];
 	const struct search_op *o;
 	uint32_t pending;
 
 	/* The operation is the first unused one of its class, or the last used one. */
-	class->taken -= is_taken ? 0 : 1;
+	class->taken -= is_used ? 0 : 1;
 	pending = class->first + class->taken;
 	o = &s->pending[pending];
 	s->used[pending / WORD_BITS] ^= (uint64_t)1 << pending % WORD_BITS; /* toggle its bit */
 	/* An operation in use no longer counts among the readers or writers of a value. */
 	if (o->required_value != SEARCH_NO_VALUE)
-		s->pending_readers[o->required_value] += is_taken ? (uint32_t)-1 : 1;
+		s->pending_readers[o->required_value] += is_used ? (uint32_t)-1 : 1;
 	if (o->written_value != SEARCH_NO_VALUE)
-		set_unlinked(s->writers, s->value_count + s->completed_count + pending, is_taken);
-	class->taken += is_taken ? 1 : 0;
+		set_unlinked(s->writers, s->value_count + s->completed_count + pending, is_used);
+	class->taken += is_used ? 1 : 0;
 }
 
 void search_push(struct search_state *s, const struct search_step *step)
@@ -490,14 +494,14 @@ struct history_key search_key(const struct search_state *s)
 	 * Arbitrary constants give an unneeded value, an unknown state and a lock's fencing token
 	 * other hashes than ordinary values have.
 	 */
-	uint64_t known_kind = is_unneeded ? 0x756e7365656e : 0;
-	uint64_t kind = s->state.is_unknown ? 0x66726565 : known_kind;
-	struct history_key value = random_key((is_unneeded ? 0 : s->state.value) ^ kind << 16);
-	struct history_key token = random_key(s->state.token ^ 0x746f6b656e);
+	uint64_t known_salt = is_unneeded ? 0x756e7365656e : 0;
+	uint64_t salt = s->state.is_unknown ? 0x66726565 : known_salt;
+	struct history_key value_hash = random_key((is_unneeded ? 0 : s->state.value) ^ salt << 16);
+	struct history_key token_hash = random_key(s->state.token ^ 0x746f6b656e);
 
 	return (struct history_key){
-		.low = s->linearized_hash.low + (value.low ^ token.high),
-		.high = s->linearized_hash.high + (value.high ^ token.low),
+		.low = s->linearized_hash.low + (value_hash.low ^ token_hash.high),
+		.high = s->linearized_hash.high + (value_hash.high ^ token_hash.low),
 	};
 }
 

@@ -163,5 +163,6 @@ enum history_relation history_window_relation(const struct history_window *w,
 	/* The operation need not take effect in the window, so a read constrains nothing. */
 	if (history_observes(op))
 		return HISTORY_OUTSIDE;
+	/* Only an operation that is open throughout the window counts as earlier. */
 	return has_returned || op->invoked >= w->start ? HISTORY_WITHIN : HISTORY_EARLIER;
 }
