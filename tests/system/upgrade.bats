@@ -198,7 +198,35 @@ joins()
 	joins new old
 }
 
-# --- The other tools
+# state_hash NAME: print the revision of a member's store, and the hash of its keys and leases.
+state_hash()
+{
+	curl -sf -d '{}' "http://$net.${host[$1]}:2379/v3/maintenance/hash" |
+		jq -er '[.header.revision, .hash] | join(" ")'
+}
+
+have_same_state()
+{
+	local first
+
+	first=$(state_hash a) || return 1
+	[ "$(state_hash b)" = "$first" ] && [ "$(state_hash c)" = "$first" ]
+}
+
+# Only a new member reserves leases for locks. It must do so without a new kind of log entry.
+@test "upgrade: members of both builds agree while the leases run out" {
+	with old launch_three --key-file key
+	end_member a
+	with new launch a 1 --key-file key
+	wait_until 120 paxosctl put -t 5s ready yes
+	HOLDFAST_STORE=http://$net.1:2379 with new \
+		/usr/bin/python3 -B "$HOLDFAST_SOURCE/tests/lib/models/lease_model.py" 1 3>&- 4>&-
+	with old dlock -s "http://$net.1:2379" -w 1m lock -- true
+	with new dlock -s "http://$net.2:2379" -w 1m --ttl 2h lock -- true
+	wait_until 120 have_same_state
+}
+
+# --- hbmon
 
 # lists BUILD MONITOR PATTERN: succeed if that build's hbmon status prints a matching line.
 lists()
@@ -228,6 +256,102 @@ has_both_monitors()
 	wait_until 60 lists old new $'sender-old\tup'
 	wait_until 60 lists new old $'sender-new\tup'
 }
+
+# start_monitor I BUILD NAME: start the monitor on host I with that build, and set ${monitor[I]}.
+start_monitor()
+{
+	mkdir -p "$1.state"
+	chmod 700 "$1.state"
+	spawn "$2" "$1.log" hbmon watch --config hbmon.conf -n "$3" -l "$net.$1:7788" \
+		--state "$1.state" --control "$PWD/$1.socket" --metrics "$net.$1:7789"
+	monitor[$1]=$!
+}
+
+# replace_monitor I BUILD NAME: restart a monitor, and wait until all have the original verdicts.
+replace_monitor()
+{
+	kill "${monitor[$1]}"
+	wait "${monitor[$1]}"
+	[ "$3" = "m$1" ] || rm -r "$1.state"
+	start_monitor "$@"
+	wait_until 60 have_verdicts "$verdicts"
+}
+
+# verdicts_of I: print a monitor's verdicts on the jobs, and the times at which the jobs are due.
+verdicts_of()
+{
+	hbmon status --control "$PWD/$1.socket" | grep -E '^(failed|passed|idle)\b' |
+		cut -f 1,2 | sort
+	curl -sf "http://$net.$1:7789/metrics" | grep '^hbmon_job_next_due_timestamp' | sort
+}
+
+have_verdicts()
+{
+	local i
+
+	for i in 1 2 3; do
+		[ "$(verdicts_of "$i")" = "$1" ] || return 1
+	done
+}
+
+# Store the first monitor's verdicts in $verdicts, and succeed if all monitors have them.
+monitors_agree()
+{
+	verdicts=$(verdicts_of 1)
+	have_verdicts "$verdicts"
+}
+
+# report JOB COMMAND: run a job, and report it to the monitors.
+report()
+{
+	hbmon run -n "$1" --to "$observers" --spool . -- "$2" || [ "$2" = false ]
+}
+
+# Succeed if each incident that has been announced has also been resolved.
+are_resolved()
+{
+	diff <(sed -n 's/^firing //p' alerts | sort -u) <(sed -n 's/^resolved //p' alerts | sort -u)
+}
+
+@test "upgrade: monitors roll to the current build and back, and keep verdicts and incidents" {
+	local observers=$net.1:7788,$net.2:7788,$net.3:7788 monitor=() verdicts first i
+
+	printf '%s\n' "observers = $observers" 'detect = 2s' 'flap-half-life = 0s' \
+		'[receiver ops]' 'type = command' 'group-wait = 0' \
+		"command = echo \"\$HBMON_STATUS \$HBMON_NAME \$HBMON_ID\" >>alerts" >hbmon.conf
+	printf '[job %s]\nevery = 7d\n' failed passed idle >>hbmon.conf
+	for i in 1 2 3; do
+		start_monitor "$i" old "m$i"
+	done
+	wait_until 60 lists old 3 $'^idle\tup'
+	report passed true
+	report failed false
+	wait_until 60 grep '^firing failed ' alerts
+	first=$(sed -n 's/^firing failed //p' alerts | sort -u)
+	wait_until 60 monitors_agree
+	[[ $verdicts == *$'failed\tdown'*hbmon_job_next_due_timestamp* ]]
+
+	replace_monitor 1 new m1
+	replace_monitor 2 new renamed # which starts with an empty state directory
+	assert_equal "$(grep -w failed alerts | sort -u)" "firing failed $first"
+	report failed true
+	wait_until 60 grep -x "resolved failed $first" alerts
+
+	# The builds derive the ID of a new incident differently, so it may be announced twice.
+	: >alerts
+	report failed false
+	wait_until 60 grep '^firing failed ' alerts
+	wait_until 60 monitors_agree
+	replace_monitor 3 new m3
+	for i in 1 2 3; do
+		replace_monitor "$i" old "m$i"
+	done
+	run ! grep -E "^resolved failed|^firing (failed $first|passed|idle)" alerts
+	report failed true
+	wait_until 60 are_resolved
+}
+
+# --- The other tools
 
 @test "upgrade: an rpc client calls a server of the other build" {
 	local -A other=([old]=new [new]=old)
