@@ -274,7 +274,7 @@ static void supervise_members(struct dev *dev, const sigset_t *signals)
 			DAEMON_LOG(dev->log, WARNING, "dev", "member died", "member", member->name);
 			if (sigtimedwait(&terminating, NULL, &restart_delay) > 0)
 				return;
-			(void)start(dev, member); /* a failure raises SIGCHLD again */
+			(void)start(dev, member); /* a child that fails raises SIGCHLD */
 		}
 	}
 }
