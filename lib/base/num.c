@@ -139,10 +139,12 @@ int num_parse_decimal(struct span text, uint64_t min, uint64_t max, uint64_t *th
 	struct span whole = span_of(text.data, span_find(text, '.')), decimals = { 0 };
 	uint64_t number = 0, thousandths = 0;
 	/* The whole part may be missing, as in ".5". */
-	int r = span_starts(text, SPAN_LITERAL(".")) ? 0 : num_parse(whole, 0, UINT64_MAX, &number);
+	int whole_result =
+		span_starts(text, SPAN_LITERAL(".")) ? 0 : num_parse(whole, 0, UINT64_MAX, &number);
 
-	if (r == -EINVAL)
-		return r; /* -ERANGE waits until the syntax of the decimals has been checked */
+	/* A syntax error in the decimals takes precedence over an overflow of the whole part. */
+	if (whole_result == -EINVAL)
+		return -EINVAL;
 	if (whole.len < text.len) {
 		decimals = span_from(text, whole.len + 1);
 		if (decimals.len > 3 || num_parse(decimals, 0, 999, &thousandths) < 0)
@@ -150,7 +152,8 @@ int num_parse_decimal(struct span text, uint64_t min, uint64_t max, uint64_t *th
 	}
 	for (size_t i = decimals.len; i < 3; i++)
 		thousandths *= 10; /* ".35" is 350 thousandths */
-	if (r < 0 || !num_mul(number, 1000, &number) || !num_add(number, thousandths, &number))
+	if (whole_result < 0 || !num_mul(number, 1000, &number) ||
+	    !num_add(number, thousandths, &number))
 		return -ERANGE;
 	return scale(number, 1, min, max, thousandths_out); /* only checks the range */
 }

@@ -105,10 +105,14 @@ static void hide_in_queries(char *text, size_t stars_max)
 	}
 }
 
-/* In redis://NAME@HOST, NAME is a user for holdfast, but a password for redis-cli. */
-static void hide_redis_users(char *text, const char *name)
+/*
+ * Hide the user of each Redis URL that has no password and whose scheme starts with scheme_start.
+ * In redis://NAME@HOST, NAME is a user for holdfast, but a password for redis-cli.
+ */
+static void hide_redis_users(char *text, const char *scheme_start)
 {
-	for (char *p = strcasestr(text, name); p != NULL; p = strcasestr(p + 1, name)) {
+	for (char *p = strcasestr(text, scheme_start); p != NULL;
+	     p = strcasestr(p + 1, scheme_start)) {
 		enum url_scheme scheme = url_scheme(p);
 		char *user = p + strcspn(p, ":"), *at;
 
@@ -238,6 +242,16 @@ bool redact_has_password(const char *text)
 }
 
 /*
+ * Return whether the text before the '@' of an address may be a token: the user of an HTTP URL, or
+ * the start of an ambiguous URL such as https://TO/KEN@HOST.
+ */
+static bool may_start_with_token(struct span address, const struct url *url)
+{
+	return (url_scheme_is_http(url->scheme) && url->user.len > 0) ||
+	       redact_is_ambiguous(address);
+}
+
+/*
  * Copy an address, with the secret before its last '@' replaced by asterisks. The secret is usually
  * the password after the colon, but is the whole login if that may be a token.
  */
@@ -252,13 +266,8 @@ static struct redacted hide_before_at(struct span address)
 	/* Skip the colon of a scheme, to find the one between user and password. */
 	if (span_starts(span_from(before_at, colon), SPAN_LITERAL("://")))
 		colon += 3 + span_find(span_from(before_at, colon + 3), ':');
-	/*
-	 * Hide everything before the '@' if it may be a token: the user of an HTTP URL, or the
-	 * start of an ambiguous URL such as https://TO/KEN@HOST. This cannot be left for later,
-	 * because truncation to r.text could remove the '@' after a long token.
-	 */
-	if (at != NULL &&
-	    ((url_scheme_is_http(url.scheme) && url.user.len > 0) || redact_is_ambiguous(address)))
+	/* Hide a token now, because truncation to r.text could remove the '@' after a long one. */
+	if (at != NULL && may_start_with_token(address, &url))
 		(void)snprintf(r.text, sizeof(r.text), "%s***%.*s", url_scheme_prefix(url.scheme),
 			       (int)(address.len - before_at.len), at);
 	else if (colon + 1 >= before_at.len) /* no colon, or nothing after it: no password */

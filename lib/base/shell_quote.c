@@ -94,14 +94,14 @@ void shell_quote_format_hint(char *line, size_t size, const char *format, va_lis
 {
 	char text[LIMIT_LOG_LINE_BYTES] = "";
 	bool fits = (size_t)vsnprintf(text, sizeof(text), format, args) < sizeof(text);
-	size_t quotes = count_quotes(text), prefix_size;
+	size_t original_quotes = count_quotes(text), prefix_size;
 	struct span rest;
 
 	redact_urls(text);
 	rest = span_str(text);
 	line[printable_copy(line, size - 1, &rest, false)] = '\0';
 	/* The hint is intact unless it was truncated, or hiding a password has removed a quote. */
-	if (fits && rest.len == 0 && count_quotes(text) == quotes)
+	if (fits && rest.len == 0 && count_quotes(text) == original_quotes)
 		return;
 	/* Otherwise keep only the format's literal text before its first conversion. */
 	rest = span_of(format, strcspn(format, "%"));

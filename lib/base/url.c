@@ -149,7 +149,8 @@ void url_remove_passwords(char *url)
 	parts = url_split(span_str(url));
 	if (parts.password.data == NULL)
 		return;
-	rest = parts.authority.data - (parts.user.len > 0); /* a user keeps the '@' */
+	/* Cut from the colon before the password up to the host. After a user, the '@' stays. */
+	rest = parts.authority.data - (parts.user.len > 0);
 	memmove(url + (parts.password.data - url) - 1, rest, strlen(rest) + 1);
 }
 
@@ -265,10 +266,10 @@ void url_encode(struct span text, const char *keep, struct buf *out)
 {
 	for (size_t i = 0; i < text.len; i++) {
 		char c = text.data[i], lower = span_lower(c);
+		bool is_alphanumeric = (lower >= 'a' && lower <= 'z') || (c >= '0' && c <= '9');
+		bool is_final_dot = c == '.' && i + 1 >= text.len;
 
-		/* Copy letters, digits and the characters in keep, except for a final dot. */
-		if ((lower >= 'a' && lower <= 'z') || (c >= '0' && c <= '9') ||
-		    (c != '\0' && strchr(keep, c) != NULL && (c != '.' || i + 1 < text.len)))
+		if (is_alphanumeric || (c != '\0' && strchr(keep, c) != NULL && !is_final_dot))
 			buf_add_char(out, c);
 		else
 			buf_addf(out, "%%%02X", (unsigned char)c);

@@ -77,10 +77,10 @@ static uint64_t find_rate(struct progress_drawer *d, uint64_t bytes, uint64_t no
 }
 
 /* Draw the line, such as "1.0 GiB of 4.0 GiB, 2 of 3 files, 50.0 MiB/s, 1:01 left: NAME". */
-static void draw(struct progress *p, uint64_t now_ms)
+static void draw(struct progress *progress, uint64_t now_ms)
 {
-	uint64_t bytes = p->bytes, total = p->bytes_total, files = p->files;
-	uint64_t rate = find_rate(p->drawer, bytes, now_ms);
+	uint64_t bytes = progress->bytes, total = progress->bytes_total, files = progress->files;
+	uint64_t rate = find_rate(progress->drawer, bytes, now_ms);
 	struct buf line = BUF_INIT(LIMIT_LOG_LINE_BYTES);
 	/* The total is unusable if it has been reached, or a subtraction has made it wrap. */
 	bool has_total = total > bytes && total <= INT64_MAX;
@@ -90,27 +90,27 @@ static void draw(struct progress *p, uint64_t now_ms)
 	 * If the number of files is known (files_total), the total of bytes covers only the files
 	 * that have begun. Show it only during the last file.
 	 */
-	if (files + 1 < p->files_total)
+	if (files + 1 < progress->files_total)
 		has_total = false;
 	/* If a worker has supplied the name of its file, copy it and ask for the next. */
-	if (atomic_load(&p->name_state) == NAME_READY) {
-		memcpy(p->drawer->name, p->name, sizeof(p->name));
-		atomic_store(&p->name_state, NAME_WANTED);
+	if (atomic_load(&progress->name_state) == NAME_READY) {
+		memcpy(progress->drawer->name, progress->name, sizeof(progress->name));
+		atomic_store(&progress->name_state, NAME_WANTED);
 	}
 	buf_add_str(&line, num_format_size(bytes, text));
 	if (has_total)
 		buf_addf(&line, " of %s", num_format_size(total, text));
-	if (p->files_total > 1)
+	if (progress->files_total > 1)
 		buf_addf(&line, ", %llu of %llu files",
-			 (unsigned long long)num_min(files, p->files_total),
-			 (unsigned long long)p->files_total);
+			 (unsigned long long)num_min(files, progress->files_total),
+			 (unsigned long long)progress->files_total);
 	else if (files > 0)
 		buf_addf(&line, ", %llu file%s", (unsigned long long)files, num_plural(files));
 	buf_addf(&line, ", %s/s", num_format_size(rate, text));
 	if (has_total && rate > 0)
 		buf_addf(&line, ", %s left", num_format_time((total - bytes) * 1000 / rate, text));
-	if (p->drawer->name[0] != '\0')
-		buf_addf(&line, ": %s", p->drawer->name);
+	if (progress->drawer->name[0] != '\0')
+		buf_addf(&line, ": %s", progress->drawer->name);
 	log_progress("%s", line.data);
 	buf_release(&line);
 }
@@ -151,19 +151,19 @@ static void free_drawer(struct progress *p)
 
 void progress_start(struct progress *p, enum progress_mode mode)
 {
-	struct progress_drawer *d;
+	struct progress_drawer *drawer;
 
 	if (mode == PROGRESS_OFF || (mode == PROGRESS_AUTO && !isatty(STDERR_FILENO)))
 		return;
-	d = p->drawer = mem_zalloc(1, sizeof(*d));
-	d->end_fd = eventfd(0, EFD_CLOEXEC); /* lets progress_end wake the thread */
-	d->directory_fd = fd_open(".", O_PATH | O_DIRECTORY, 0); /* for p->count */
-	d->start_ms = clock_now_ms();
+	drawer = p->drawer = mem_zalloc(1, sizeof(*drawer));
+	drawer->end_fd = eventfd(0, EFD_CLOEXEC); /* lets progress_end wake the thread */
+	drawer->directory_fd = fd_open(".", O_PATH | O_DIRECTORY, 0); /* for p->count */
+	drawer->start_ms = clock_now_ms();
 	/* The first redraw comes one interval after this pause. */
-	d->pause_ms = mode == PROGRESS_AUTO ? DRAW_AFTER_MS - DRAW_EVERY_MS : 0;
+	drawer->pause_ms = mode == PROGRESS_AUTO ? DRAW_AFTER_MS - DRAW_EVERY_MS : 0;
 	atomic_store(&p->name_state, NAME_WANTED);
 	/* Without a descriptor or a thread, the work continues without a display. */
-	if (d->end_fd < 0 || thread_start(&d->thread, NULL, run_drawer, p) != 0)
+	if (drawer->end_fd < 0 || thread_start(&drawer->thread, NULL, run_drawer, p) != 0)
 		free_drawer(p);
 }
 
@@ -193,6 +193,7 @@ static void throttle(uint64_t bytes)
 	const uint64_t cost_ns = (uint64_t)((double)bytes * 1e9 / (double)rate_limit.bytes_per_s);
 	uint64_t now_ns = clock_now_us() * 1000, old_ns = rate_limit.due_ns, due_ns;
 
+	/* After an idle period, the reservation starts at most CATCH_UP_NS in the past. */
 	do
 		due_ns = (old_ns + CATCH_UP_NS < now_ns ? now_ns - CATCH_UP_NS : old_ns) + cost_ns;
 	while (!atomic_compare_exchange_weak(&rate_limit.due_ns, &old_ns, due_ns));
@@ -209,6 +210,7 @@ void progress_add(struct progress *p, const char *path, uint64_t bytes)
 	if (p == NULL)
 		return;
 	atomic_fetch_add_explicit(&p->bytes, bytes, memory_order_relaxed);
+	/* If the drawing thread wants a file name, the first worker to notice supplies it. */
 	if (atomic_load_explicit(&p->name_state, memory_order_relaxed) != NAME_WANTED ||
 	    !atomic_compare_exchange_strong(&p->name_state, &wanted, NAME_IN_WORK))
 		return;
