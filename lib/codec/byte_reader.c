@@ -48,26 +48,26 @@ void byte_reader_release(struct byte_reader *r)
  */
 static void fill(struct byte_reader *r, size_t wanted)
 {
-	size_t kept = r->end - r->start, size = r->ahead;
-	int64_t n;
+	size_t unconsumed = r->end - r->start, size = r->ahead;
+	int64_t loaded;
 
 	/* Load the read-ahead size, but at least what is missing and at most what fits. */
-	if (size < wanted - kept)
-		size = wanted - kept;
-	size = size < r->room_size - kept ? size : r->room_size - kept;
+	if (size < wanted - unconsumed)
+		size = wanted - unconsumed;
+	size = size < r->room_size - unconsumed ? size : r->room_size - unconsumed;
 	/* Double the read-ahead for the next time, up to the size of the buffer. */
 	r->ahead = r->ahead < r->room_size / 2 ? 2 * r->ahead : r->room_size;
-	memmove(r->room, r->room + r->start, kept);
+	memmove(r->room, r->room + r->start, unconsumed);
 	r->start = 0;
-	r->end = kept;
-	n = r->source->load(r->source->context, r->room + kept, size, r->offset);
-	if (n < 0)
-		r->error = (int)n;
-	if (n < (int64_t)size)
+	r->end = unconsumed;
+	loaded = r->source->load(r->source->context, r->room + unconsumed, size, r->offset);
+	if (loaded < 0)
+		r->error = (int)loaded;
+	if (loaded < (int64_t)size)
 		r->is_at_end = true; /* after a short read or an error */
-	if (n > 0) {
-		r->end += (size_t)n;
-		r->offset += (uint64_t)n;
+	if (loaded > 0) {
+		r->end += (size_t)loaded;
+		r->offset += (uint64_t)loaded;
 	}
 }
 

@@ -206,7 +206,7 @@ static bool skip_restrict(struct sql_scan *scan)
 static int next_statement(struct sql_scan *scan, struct sql_statement *statement_out,
 			  struct err *err)
 {
-	size_t limit = part_end(scan);
+	size_t end_of_part = part_end(scan);
 	struct span section, text;
 	int r;
 
@@ -214,19 +214,19 @@ static int next_statement(struct sql_scan *scan, struct sql_statement *statement
 		continue; /* skip the \restrict lines that pg_dump writes */
 	if (scan->at == scan->work.len)
 		return 0;
-	/* Once a section is used up, find the end of the next one: a directive, or else `limit`. */
+	/* Once a section is used up, find the end of the next one: a directive, or end_of_part. */
 	if (scan->end <= scan->at)
 		scan->end = find_directive(scan);
 	section = span_of(scan->work.data + scan->at, scan->end - scan->at);
 	if (!sql_text_next_statement(&section, scan->kind, &text)) {
-		if (scan->end == limit)
+		if (scan->end == end_of_part)
 			return 0; /* neither a statement nor a directive is left */
 		return read_directive(scan, NULL, err); /* fails, since it has no statement */
 	}
 	r = read_statement(scan, text, statement_out, err);
 	if (r < 0)
 		return r;
-	if (scan->end == limit)
+	if (scan->end == end_of_part)
 		return r; /* no directive follows */
 	if (has_statement(section, scan->kind))
 		return r; /* the directive belongs to a later statement */
@@ -251,16 +251,18 @@ static bool is_plain_command(struct span text, enum sql_text_kind kind, const ch
 static void find_wrapper(struct sql_scan *scan)
 {
 	struct sql_scan ahead = *scan;
-	struct sql_statement s;
+	struct sql_statement statement;
 	struct span first = { 0 }, last = { "", 0 };
 
-	while (next_statement(&ahead, &s, NULL) > 0) {
-		if (scan->kind == SQL_TEXT_SQLITE && sql_text_accept(&s.text, scan->kind, "pragma"))
+	while (next_statement(&ahead, &statement, NULL) > 0) {
+		if (scan->kind == SQL_TEXT_SQLITE &&
+		    sql_text_accept(&statement.text, scan->kind, "pragma"))
 			continue;
-		if (first.len == 0 && !is_plain_command(s.text, scan->kind, "begin start"))
+		if (first.len == 0 && !is_plain_command(statement.text, scan->kind, "begin start"))
 			return; /* the first statement is not BEGIN or START */
-		first = first.len == 0 ? s.text : first;
-		last = s.text;
+		if (first.len == 0)
+			first = statement.text;
+		last = statement.text;
 	}
 	if (is_plain_command(last, scan->kind, "commit end")) {
 		scan->begin = first.data;
@@ -309,7 +311,7 @@ bool sql_scan_next_reference(const struct sql_scan *scan, const struct sql_state
 	struct span rest = span_from(statement->text, reference->end);
 	/* Where a colon would be SQL syntax, because of the token directly before it; or NULL. */
 	const char *sql_colon_at = reference->end > 0 ? rest.data : NULL;
-	const char *colon = NULL; /* the previous token, if it can start a reference */
+	const char *reference_colon = NULL; /* the previous token, if it can start a reference */
 	struct sql_token token;
 
 	if (statement->is_verbatim)
@@ -317,21 +319,20 @@ bool sql_scan_next_reference(const struct sql_scan *scan, const struct sql_state
 	if (scan->is_parameter == NULL)
 		return false; /* there are no parameters */
 	while (sql_text_next_token(&rest, scan->kind, &token)) {
-		bool follows_colon = colon != NULL && token.text.data == colon + 1;
+		bool follows_colon =
+			reference_colon != NULL && token.text.data == reference_colon + 1;
 
 		if (follows_colon && token.type == SQL_TOKEN_WORD &&
 		    scan->is_parameter(scan->arg, token.text)) {
-			reference->start = (size_t)(colon - statement->text.data);
+			reference->start = (size_t)(reference_colon - statement->text.data);
 			reference->end = reference->start + 1 + token.text.len;
 			reference->name = token.text;
 			return true;
 		}
-		/*
-		 * Remember a colon that can start a reference, and whether this token keeps a
-		 * directly following colon from doing so.
-		 */
-		colon = is_symbol(&token, ':') && token.text.data != sql_colon_at ? token.text.data
-										  : NULL;
+		/* A colon starts no reference directly after certain tokens, as in "a::int". */
+		reference_colon = NULL;
+		if (is_symbol(&token, ':') && token.text.data != sql_colon_at)
+			reference_colon = token.text.data;
 		sql_colon_at = makes_colon_sql(&token) ? end_of(token.text) : NULL;
 	}
 	return false;

@@ -137,21 +137,21 @@ static size_t skip_spaces(struct span s, size_t at, enum sql_text_kind kind)
  * Skip a PostgreSQL escape string, starting after its opening E'. Another quoted string continues
  * it if only whitespace and comments with at least one newline lie between the two.
  */
-static size_t skip_escaped(struct span s, size_t at)
+static size_t skip_escaped(struct span sql, size_t at)
 {
 	for (;;) {
 		const bool has_escapes = true;
-		size_t end = skip_quoted(s, at, '\'', has_escapes);
+		size_t end = skip_quoted(sql, at, '\'', has_escapes);
 		bool has_newline = false;
 
 		/* Look past whitespace and "--" comments for a continuation. */
 		at = end;
-		while (at < s.len &&
-		       (isspace((unsigned char)s.data[at]) || has_prefix_at(s, at, "--"))) {
-			has_newline = has_newline || s.data[at] == '\n' || s.data[at] == '\r';
-			at = s.data[at] == '-' ? skip_line(s, at, SQL_TEXT_POSTGRES) : at + 1;
+		while (at < sql.len &&
+		       (isspace((unsigned char)sql.data[at]) || has_prefix_at(sql, at, "--"))) {
+			has_newline = has_newline || sql.data[at] == '\n' || sql.data[at] == '\r';
+			at = sql.data[at] == '-' ? skip_line(sql, at, SQL_TEXT_POSTGRES) : at + 1;
 		}
-		if (!has_newline || !has_prefix_at(s, at, "'"))
+		if (!has_newline || !has_prefix_at(sql, at, "'"))
 			return end;
 		at++; /* past the continuation's opening quote */
 	}
@@ -161,40 +161,40 @@ static size_t skip_escaped(struct span s, size_t at)
  * Skip the token at `at`: a quoted string or identifier, a word, or any other single character.
  * Whitespace and closed comments must have been skipped already.
  */
-static size_t skip_raw_token(struct span s, size_t at, enum sql_text_kind kind)
+static size_t skip_raw_token(struct span sql, size_t at, enum sql_text_kind kind)
 {
-	const size_t unterminated = s.len + 1;
+	const size_t unterminated = sql.len + 1;
 	size_t start = at;
 
-	switch (s.data[at]) {
+	switch (sql.data[at]) {
 	/* The last argument of skip_quoted tells whether a backslash escapes a character. */
 	case '\'':
-		return skip_quoted(s, at + 1, '\'',
+		return skip_quoted(sql, at + 1, '\'',
 				   kind == SQL_TEXT_POSTGRES_ESCAPES || kind == SQL_TEXT_MARIADB);
 	case '"':
-		return skip_quoted(s, at + 1, '"', kind == SQL_TEXT_MARIADB);
+		return skip_quoted(sql, at + 1, '"', kind == SQL_TEXT_MARIADB);
 	case '`': /* quotes an identifier, except in PostgreSQL */
 		return is_postgres(kind) ? at + 1
-					 : skip_quoted(s, at + 1, '`', /* has_escapes */ false);
+					 : skip_quoted(sql, at + 1, '`', /* has_escapes */ false);
 	case '[': /* quotes an identifier only in SQLite */
 		if (kind != SQL_TEXT_SQLITE)
 			return at + 1;
-		return at + 1 + span_find(span_from(s, at), ']');
+		return at + 1 + span_find(span_from(sql, at), ']');
 	case '$': /* may start a dollar-quoted string in PostgreSQL */
-		return is_postgres(kind) ? skip_dollars(s, at) : at + 1;
+		return is_postgres(kind) ? skip_dollars(sql, at) : at + 1;
 	case '/': /* a comment that reaches this function is not closed */
-		return is_block_comment(s, at, kind) ? unterminated : at + 1;
+		return is_block_comment(sql, at, kind) ? unterminated : at + 1;
 	default:
 		break;
 	}
-	if (!is_word(s.data[at]))
+	if (!is_word(sql.data[at]))
 		return at + 1;
-	while (at < s.len && (is_word(s.data[at]) || s.data[at] == '$'))
+	while (at < sql.len && (is_word(sql.data[at]) || sql.data[at] == '$'))
 		at++;
 	/* In PostgreSQL, E'...' is an escape string. Setting 0x20 converts to lower case. */
-	if (is_postgres(kind) && at == start + 1 && (s.data[start] | 0x20) == 'e' &&
-	    has_prefix_at(s, at, "'"))
-		return skip_escaped(s, at + 1);
+	if (is_postgres(kind) && at == start + 1 && (sql.data[start] | 0x20) == 'e' &&
+	    has_prefix_at(sql, at, "'"))
+		return skip_escaped(sql, at + 1);
 	return at;
 }
 
@@ -262,7 +262,10 @@ static bool accept_keyword(struct span s, size_t *at, enum sql_text_kind kind, c
 	return is_found;
 }
 
-/* In PostgreSQL, a ';' in parentheses separates the actions of a rule. */
+/*
+ * Skip to the ';' that ends the statement, or to the end of the text. In PostgreSQL, a ';' in
+ * parentheses does not count, because it separates the actions of a rule.
+ */
 static size_t skip_to_semicolon(struct span s, size_t at, enum sql_text_kind kind)
 {
 	size_t depth = 0;
@@ -302,24 +305,24 @@ static size_t skip_body(struct span s, size_t at, enum sql_text_kind kind)
  * Skip a routine definition through its BEGIN ATOMIC ... END body, or to its end if it has none.
  * Inside parentheses, these words are identifiers.
  */
-static size_t skip_routine(struct span s, size_t at, enum sql_text_kind kind)
+static size_t skip_routine(struct span sql, size_t at, enum sql_text_kind kind)
 {
 	size_t opening_parens = 0, closing_parens = 0;
 	bool follows_begin = false;
 
-	while (at < s.len && s.data[at] != ';') {
-		size_t end = skip_token(s, at, kind);
-		struct span token = span_of(s.data + at, end - at);
+	while (at < sql.len && sql.data[at] != ';') {
+		size_t end = skip_token(sql, at, kind);
+		struct span token = span_of(sql.data + at, end - at);
 
 		if (follows_begin && sql_text_is_keyword(token, "atomic"))
-			return skip_spaces(s, skip_body(s, end, kind), kind);
+			return skip_spaces(sql, skip_body(sql, end, kind), kind);
 		if (sql_text_is_keyword(token, "("))
 			opening_parens++;
 		if (sql_text_is_keyword(token, ")"))
 			closing_parens++;
 		follows_begin =
 			opening_parens == closing_parens && sql_text_is_keyword(token, "begin");
-		at = skip_spaces(s, end, kind);
+		at = skip_spaces(sql, end, kind);
 	}
 	return at;
 }
@@ -360,20 +363,20 @@ static bool precedes_statement(struct span token)
  * Statements of the same kind nest, so their keyword is counted, but only at the start of a
  * statement. Elsewhere IF is a function, and CASE starts an expression that has its own END.
  */
-static size_t skip_control_statement(struct span s, size_t start)
+static size_t skip_control_statement(struct span sql, size_t start)
 {
 	const enum sql_text_kind kind = SQL_TEXT_MARIADB;
 	size_t at = start;
 	size_t depth = 1; /* open statements that begin with the keyword */
 	size_t case_expressions = 0; /* open CASE ... END expressions */
-	const char *keyword = accept_control_word(s, &at);
+	const char *keyword = accept_control_word(sql, &at);
 	/* Whether the next token starts a statement, as it does after LOOP or REPEAT. */
 	bool starts_statement = keyword != NULL && precedes_statement(span_str(keyword));
 
 	if (keyword == NULL)
 		return start;
-	while (depth > 0 && (at = skip_spaces(s, at, kind)) < s.len) {
-		struct span token = span_of(s.data + at, skip_token(s, at, kind) - at);
+	while (depth > 0 && (at = skip_spaces(sql, at, kind)) < sql.len) {
+		struct span token = span_of(sql.data + at, skip_token(sql, at, kind) - at);
 
 		at += token.len;
 		if (sql_text_is_keyword(token, ";"))
@@ -382,7 +385,8 @@ static size_t skip_control_statement(struct span s, size_t start)
 			case_expressions++;
 		else if (sql_text_is_keyword(token, "end") && case_expressions > 0)
 			case_expressions--;
-		else if (sql_text_is_keyword(token, "end") && accept_keyword(s, &at, kind, keyword))
+		else if (sql_text_is_keyword(token, "end") &&
+			 accept_keyword(sql, &at, kind, keyword))
 			depth--; /* such as END IF */
 		else if (sql_text_is_keyword(token, keyword) && starts_statement)
 			depth++; /* a nested statement of the same kind */
@@ -398,27 +402,27 @@ static size_t skip_control_statement(struct span s, size_t start)
 }
 
 /* Skip a MariaDB BEGIN NOT ATOMIC block through its END. Skip nothing of any other statement. */
-static size_t skip_block(struct span s, size_t start)
+static size_t skip_block(struct span sql, size_t start)
 {
 	const enum sql_text_kind kind = SQL_TEXT_MARIADB;
 	size_t at = start, depth = 1;
 	bool starts_statement = true; /* an END anywhere else belongs to a CASE expression */
 
-	if (!accept_keyword(s, &at, kind, "begin") || !accept_keyword(s, &at, kind, "not") ||
-	    !accept_keyword(s, &at, kind, "atomic"))
+	if (!accept_keyword(sql, &at, kind, "begin") || !accept_keyword(sql, &at, kind, "not") ||
+	    !accept_keyword(sql, &at, kind, "atomic"))
 		return start;
-	while (depth > 0 && (at = skip_spaces(s, at, kind)) < s.len) {
-		if (accept_keyword(s, &at, kind, "begin")) {
+	while (depth > 0 && (at = skip_spaces(sql, at, kind)) < sql.len) {
+		if (accept_keyword(sql, &at, kind, "begin")) {
 			depth++;
 			starts_statement = true;
-		} else if (starts_statement && accept_keyword(s, &at, kind, "end")) {
+		} else if (starts_statement && accept_keyword(sql, &at, kind, "end")) {
 			/* END IF, END LOOP and the like close a control statement, not a block. */
-			if (accept_control_word(s, &at) == NULL)
+			if (accept_control_word(sql, &at) == NULL)
 				depth -= 1;
 			starts_statement = false;
 		} else {
-			starts_statement = s.data[at] == ';';
-			at = skip_token(s, at, kind);
+			starts_statement = sql.data[at] == ';';
+			at = skip_token(sql, at, kind);
 		}
 	}
 	return at;
@@ -487,8 +491,11 @@ bool sql_text_has_word(struct span text, const char *word)
 		const char *p = text.data + at;
 
 		/* Comparing the first letters, in lower case, avoids most calls of strncasecmp. */
-		if ((p[0] | 0x20) == (word[0] | 0x20) && strncasecmp(p, word, size) == 0 &&
-		    (at == 0 || !is_word(p[-1])) && (at + size == text.len || !is_word(p[size])))
+		if ((p[0] | 0x20) != (word[0] | 0x20) || strncasecmp(p, word, size) != 0)
+			continue;
+		if (at != 0 && is_word(p[-1]))
+			continue; /* the match starts inside a longer word */
+		if (at + size == text.len || !is_word(p[size]))
 			return true;
 	}
 	return false;

@@ -107,18 +107,18 @@ static const char *find_end(struct span tail)
 
 /*
  * If the archive has a zip64 end record, take the place and size of the central directory from it.
- * A locator, directly before the ordinary end record, points to it. *end is the offset of the
+ * A locator, directly before the ordinary end record, points to it. *end_at is the offset of the
  * ordinary end record on entry, and is updated to that of the zip64 record.
  */
-static int read_end64(struct zip *z, uint64_t *end, uint64_t *directory_size, struct err *err)
+static int read_end64(struct zip *z, uint64_t *end_at, uint64_t *directory_size, struct err *err)
 {
 	const char *why = "the zip64 directory is damaged";
 	struct span bytes;
 	uint64_t recorded_at;
 
-	if (*end < LOCATOR_BYTES + END64_BYTES)
+	if (*end_at < LOCATOR_BYTES + END64_BYTES)
 		return 0; /* no room for the zip64 records */
-	byte_reader_seek(z->data, *end - LOCATOR_BYTES);
+	byte_reader_seek(z->data, *end_at - LOCATOR_BYTES);
 	bytes = byte_reader_peek(z->data, LOCATOR_BYTES);
 	if (!span_starts(bytes, SPAN_LITERAL(LOCATOR_MAGIC))) /* not zip64, or a read error */
 		return z->data->error < 0 ? err_set_errno(err, z->data->error) : 0;
@@ -127,17 +127,17 @@ static int read_end64(struct zip *z, uint64_t *end, uint64_t *directory_size, st
 	 * usual, so use the locator's offset.
 	 */
 	recorded_at = little_endian_read(bytes.data + LOCATOR_END64_OFFSET_AT, 8);
-	byte_reader_seek(z->data, *end - LOCATOR_BYTES - END64_BYTES);
+	byte_reader_seek(z->data, *end_at - LOCATOR_BYTES - END64_BYTES);
 	bytes = byte_reader_peek(z->data, END64_BYTES);
 	if (!span_starts(bytes, SPAN_LITERAL(END64_MAGIC))) {
-		if (recorded_at > *end - LOCATOR_BYTES - END64_BYTES)
+		if (recorded_at > *end_at - LOCATOR_BYTES - END64_BYTES)
 			return fail(z->data, err, why);
 		byte_reader_seek(z->data, recorded_at);
 		bytes = byte_reader_peek(z->data, END64_BYTES);
 	}
 	if (bytes.len < END64_BYTES || !span_starts(bytes, SPAN_LITERAL(END64_MAGIC)))
 		return fail(z->data, err, why);
-	*end = byte_reader_offset(z->data);
+	*end_at = byte_reader_offset(z->data);
 	z->entry_count = little_endian_read(bytes.data + END64_ENTRY_COUNT_AT, 8);
 	*directory_size = little_endian_read(bytes.data + END64_DIRECTORY_SIZE_AT, 8);
 	z->directory_at = little_endian_read(bytes.data + END64_DIRECTORY_OFFSET_AT, 8);
@@ -206,9 +206,7 @@ static void read_extra(struct span extra, struct entry *e)
 		struct span field = span_from(extra, EXTRA_HEAD_BYTES);
 
 		field.len = field.len < size ? field.len : size;
-		/*
-		 * If this is the zip64 field, take 8 bytes from it for each value that did not fit.
-		 */
+		/* If this is the zip64 field, take 8 bytes for each value that did not fit. */
 		for (size_t i = 0; little_endian_read(extra.data, 2) == EXTRA_ZIP64 && i < 3; i++) {
 			if (*numbers[i] != UINT32_MAX || field.len < 8)
 				continue;
@@ -312,59 +310,61 @@ static int sum_stored(struct zip *z, uint64_t size, uint32_t *crc, struct err *e
  * Check an entry's data against its size and CRC-32 in the central directory. Return 0, -EBADMSG,
  * -ENOTSUP if it cannot be tested, or a read error.
  */
-static int test_entry(struct zip *z, const struct entry *e, struct err *err)
+static int test_entry(struct zip *zip, const struct entry *entry, struct err *err)
 {
-	uint64_t size = e->compressed;
+	uint64_t size = entry->compressed;
 	uint32_t crc = 0;
-	int r = find_data(z, e, err);
+	int r = find_data(zip, entry, err);
 
 	if (r < 0)
 		return r;
-	if ((e->flags & IS_ENCRYPTED) != 0)
+	if ((entry->flags & IS_ENCRYPTED) != 0)
 		return err_set(err, -ENOTSUP, "the entry is encrypted");
-	if (e->method != STORED && e->method != DEFLATED)
-		return err_set(err, -ENOTSUP, "unsupported compression method %u", e->method);
-	if (e->method == STORED) {
-		r = sum_stored(z, e->compressed, &crc, err);
+	if (entry->method != STORED && entry->method != DEFLATED)
+		return err_set(err, -ENOTSUP, "unsupported compression method %u", entry->method);
+	if (entry->method == STORED) {
+		r = sum_stored(zip, entry->compressed, &crc, err);
 	} else {
-		r = inflater_read(z->inflater, INFLATE_BARE, z->data, e->compressed, err);
-		size = inflater_size(z->inflater);
-		crc = inflater_crc(z->inflater);
+		r = inflater_read(zip->inflater, INFLATE_BARE, zip->data, entry->compressed, err);
+		size = inflater_size(zip->inflater);
+		crc = inflater_crc(zip->inflater);
 	}
 	if (r < 0)
 		return r;
-	if (size != e->size)
+	if (size != entry->size)
 		return err_set(err, -EBADMSG, "the uncompressed size differs");
-	return crc == e->crc ? 0 : err_set(err, -EBADMSG, "the CRC-32 differs");
+	return crc == entry->crc ? 0 : err_set(err, -EBADMSG, "the CRC-32 differs");
 }
 
 /*
  * Verify an entry and count its failure, keeping the first message in err. Return an error only if
  * the whole test must stop.
  */
-static int verify_entry(struct zip *z, const struct entry *e, struct err *err)
+static int verify_entry(struct zip *zip, const struct entry *entry, struct err *err)
 {
 	struct err why;
 	int r;
 
-	z->compressed_total += e->compressed;
+	zip->compressed_total += entry->compressed;
 	/* The first test catches a size so large that the total has wrapped around. */
-	if (e->compressed > z->data->source->size || z->compressed_total > z->data->source->size)
+	if (entry->compressed > zip->data->source->size ||
+	    zip->compressed_total > zip->data->source->size)
 		return err_set(err, -EBADMSG,
 			       "entries overlap: this is a zip bomb, or the central directory "
 			       "is damaged");
-	r = test_entry(z, e, &why);
+	r = test_entry(zip, entry, &why);
 	if (r == 0)
 		return 0;
 	if (r != -EBADMSG && r != -ENOTSUP)
 		return err_copy(err, r, &why); /* a read error */
 	/* Report the first damaged entry or, as long as there is none, the first untestable one. */
-	if (z->damaged == 0 && (z->untestable == 0 || r == -EBADMSG))
-		(void)err_wrap(err, err_copy(err, r, &why), "%.*s", (int)e->name.len, e->name.data);
+	if (zip->damaged == 0 && (zip->untestable == 0 || r == -EBADMSG))
+		(void)err_wrap(err, err_copy(err, r, &why), "%.*s", (int)entry->name.len,
+			       entry->name.data);
 	if (r == -EBADMSG)
-		z->damaged++;
+		zip->damaged++;
 	else
-		z->untestable++;
+		zip->untestable++;
 	return 0;
 }
 

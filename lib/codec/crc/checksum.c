@@ -210,6 +210,7 @@ INLINE void add_to_both_sums(struct checksum_run *run, struct span bytes, unsign
 
 /* --- Single sums. */
 
+/* Return the XOR of all bytes. Combine eight bytes at a time, and then fold them into one. */
 static uint64_t xor_all(struct span bytes)
 {
 	uint64_t sum = 0, word;
@@ -226,8 +227,8 @@ static uint64_t xor_all(struct span bytes)
 	return sum & 0xff;
 }
 
-/* Sum the bytes, multiplying those at even positions in the input by `factor`. */
-static uint64_t sum_all(struct span bytes, uint64_t position, unsigned factor)
+/* Sum the bytes, multiplying those at even positions in the input by even_weight. */
+static uint64_t sum_all(struct span bytes, uint64_t position, unsigned even_weight)
 {
 	uint64_t first = 0, second = 0;
 
@@ -238,7 +239,7 @@ static uint64_t sum_all(struct span bytes, uint64_t position, unsigned factor)
 	}
 	if (bytes.len % 2 != 0)
 		first += (uint8_t)bytes.data[bytes.len - 1];
-	return position % 2 == 0 ? factor * first + second : first + factor * second;
+	return position % 2 == 0 ? even_weight * first + second : first + even_weight * second;
 }
 
 /*
@@ -254,10 +255,10 @@ static void add_stretch(struct checksum_run *run, struct span bytes)
 		run->low ^= xor_all(bytes);
 		break;
 	case CHECKSUM_LRC: /* the plain sum of the bytes */
-		run->low += sum_all(bytes, run->position, /* weight of even bytes */ 1);
+		run->low += sum_all(bytes, run->position, /* even_weight */ 1);
 		break;
 	case CHECKSUM_INTERNET: /* the sum of big-endian 16-bit words, with carries added back */
-		run->low += sum_all(bytes, run->position, /* weight of even bytes */ 256);
+		run->low += sum_all(bytes, run->position, /* even_weight */ 256);
 		while (run->low > 0xffff)
 			run->low = (run->low & 0xffff) + (run->low >> 16);
 		break;

@@ -43,8 +43,12 @@ unsigned bcrypt_cost(struct span hash)
 	const char *h = hash.data;
 	uint64_t cost;
 
-	if (hash.len != BCRYPT_HASH_BYTES || !span_starts(hash, SPAN_LITERAL("$2")) ||
-	    (h[2] != 'a' && h[2] != 'b' && h[2] != 'y') || h[3] != '$' || h[6] != '$')
+	/* A hash starts with a variant and a cost of two digits, as in "$2a$10$". */
+	if (hash.len != BCRYPT_HASH_BYTES || !span_starts(hash, SPAN_LITERAL("$2")))
+		return 0;
+	if (h[2] != 'a' && h[2] != 'b' && h[2] != 'y')
+		return 0; /* an unknown variant */
+	if (h[3] != '$' || h[6] != '$')
 		return 0;
 	for (size_t i = PREFIX_BYTES; i < hash.len; i++)
 		if (!is_bcrypt_digit(h[i]))

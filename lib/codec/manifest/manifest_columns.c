@@ -16,7 +16,7 @@
 
 bool manifest_columns_parse(struct span line, struct manifest_columns *out)
 {
-	struct manifest_columns c = { .is_known = true, .best = -1 }; /* no column to verify yet */
+	struct manifest_columns columns = { .is_known = true, .best = -1 /* none yet */ };
 	struct span rest = span_from(line, strlen("%%%% ")), name;
 
 	if (!span_starts(line, SPAN_LITERAL("%%%% ")))
@@ -25,40 +25,41 @@ bool manifest_columns_parse(struct span line, struct manifest_columns *out)
 		/* Of the columns with a supported algorithm, verify the one with the lowest ID. */
 		for (int id = 0; id < DIGEST_COUNT; id++)
 			if (span_equal(name, span_str(digest_names[id])) &&
-			    (c.best < 0 || id < c.id)) {
-				c.best = (int)c.count;
-				c.id = id;
+			    (columns.best < 0 || id < columns.id)) {
+				columns.best = (int)columns.count;
+				columns.id = id;
 			}
 		/* The file size is recognized only in the first column. */
-		c.has_size |= c.count == 0 && span_equal(name, SPAN_LITERAL("size"));
-		c.count++;
+		columns.has_size |= columns.count == 0 && span_equal(name, SPAN_LITERAL("size"));
+		columns.count++;
 	}
-	*out = c;
+	*out = columns;
 	return true;
 }
 
-const char *manifest_columns_read(const struct manifest_columns *c, struct span line,
-				  struct manifest_entry *e)
+const char *manifest_columns_read(const struct manifest_columns *columns, struct span line,
+				  struct manifest_entry *entry)
 {
 	struct span column;
 
-	/* c->best is the index of the column to verify, and c->id is its algorithm. */
-	if (!c->is_known || c->best < 0)
+	/* `best` is the index of the column to verify, or -1, and `id` is its algorithm. */
+	if (!columns->is_known || columns->best < 0)
 		return "none of the digests in the header is supported";
-	e->algs = (uint32_t)1 << c->id;
-	e->style = MANIFEST_HASHDEEP;
-	e->has_size = c->has_size;
-	e->digest_size = digest_alg((enum digest_id)c->id)->size;
-	for (unsigned i = 0; i < c->count; i++) {
+	entry->algs = (uint32_t)1 << columns->id;
+	entry->style = MANIFEST_HASHDEEP;
+	entry->has_size = columns->has_size;
+	entry->digest_size = digest_alg((enum digest_id)columns->id)->size;
+	for (unsigned i = 0; i < columns->count; i++) {
 		if (!span_cut(&line, ',', &column))
 			return "fewer columns than the header has";
-		if (i == 0 && c->has_size && num_parse(column, 0, UINT64_MAX, &e->size) < 0)
+		if (i == 0 && columns->has_size &&
+		    num_parse(column, 0, UINT64_MAX, &entry->size) < 0)
 			return "no size in the first column";
-		if ((int)i == c->best &&
-		    (column.len != 2 * e->digest_size || hex_decode(column, e->digest) < 0))
+		if ((int)i == columns->best &&
+		    (column.len != 2 * entry->digest_size || hex_decode(column, entry->digest) < 0))
 			return "not a digest of the algorithm in the header";
 	}
-	e->name = line; /* all that follows the last column, including commas */
+	entry->name = line; /* all that follows the last column, including commas */
 	return NULL;
 }
 

@@ -65,13 +65,14 @@ static bool parse_base64(struct span text, struct manifest_entry *e)
 	return memcmp(reencoded, text.data, text.len) == 0;
 }
 
-static bool parse_integrity(struct span name, struct span text, struct manifest_entry *e)
+/* Parse the two halves of "sha512-BASE64", and set e->algs to the algorithm that it names. */
+static bool parse_integrity(struct span alg_name, struct span base64, struct manifest_entry *e)
 {
 	for (unsigned id = 0; id < DIGEST_COUNT; id++) {
 		if ((MANIFEST_INTEGRITY_ALGS >> id & 1) == 0 ||
-		    !span_equal(name, span_str(digest_alg(id)->name)))
+		    !span_equal(alg_name, span_str(digest_alg(id)->name)))
 			continue;
-		if (!parse_base64(text, e) || e->digest_size != digest_alg(id)->size)
+		if (!parse_base64(base64, e) || e->digest_size != digest_alg(id)->size)
 			return false;
 		e->encoding = MANIFEST_INTEGRITY;
 		e->algs = (uint32_t)1 << id;

@@ -39,15 +39,19 @@ void manifest_join_release(struct manifest_join *j)
 	buf_release(&j->digits);
 }
 
-/* Return the number of words if all are hexadecimal and equally long, and otherwise 0. */
+/*
+ * Return the number of words if they can be the groups of a digest, and otherwise 0. That requires
+ * one hexadecimal word, or several that have the same length of at most eight digits.
+ */
 static size_t count_groups(struct span text)
 {
 	uint8_t bytes[LIMIT_DIGEST_BYTES];
 	size_t count = 0, width = 0;
 
 	for (struct span word; span_word(&text, &word); count++) {
-		if (word.len > 2 * sizeof(bytes) || hex_decode(word, bytes) < 0 ||
-		    (count > 0 && (word.len != width || width > 8)))
+		if (word.len > 2 * sizeof(bytes) || hex_decode(word, bytes) < 0)
+			return 0;
+		if (count > 0 && (word.len != width || width > 8))
 			return 0;
 		width = word.len;
 	}
@@ -64,7 +68,7 @@ static void add_groups(struct manifest_join *j, struct span text)
  * If a line, which is not empty, starts a multi-line entry, make it the pending entry and return
  * true. Such a line has a heading that ends with a colon, or groups of hexadecimal digits, or both.
  */
-static bool start_entry(struct manifest_join *j, struct span line, uint64_t number)
+static bool start_entry(struct manifest_join *join, struct span line, uint64_t number)
 {
 	const char *colon = memrchr(line.data, ':', line.len);
 	const size_t heading_end = colon == NULL ? 0 : (size_t)(colon - line.data) + 1;
@@ -85,19 +89,19 @@ static bool start_entry(struct manifest_join *j, struct span line, uint64_t numb
 		if (manifest_digest_parse(span_from(first, digest_at), &entry))
 			return false;
 	}
-	buf_reset(&j->heading);
-	buf_reset(&j->digits);
-	buf_add(&j->heading, groups.len == 0 ? line : span_of(line.data, heading_end));
-	j->group_count = 0;
-	j->pending_line = number;
-	add_groups(j, groups);
+	buf_reset(&join->heading);
+	buf_reset(&join->digits);
+	buf_add(&join->heading, groups.len == 0 ? line : span_of(line.data, heading_end));
+	join->group_count = 0;
+	join->pending_line = number;
+	add_groups(join, groups);
 	return true;
 }
 
 /* Format the pending entry as a tagged line for CertUtil, and as an untagged line for gpg. */
-static void format_entry(const struct manifest_join *j, struct buf *record)
+static void format_entry(const struct manifest_join *join, struct buf *record)
 {
-	struct span name = buf_span(&j->heading), tag;
+	struct span name = buf_span(&join->heading), tag;
 
 	/* Cut the heading off at its last colon. */
 	while (name.len > 0 && name.data[--name.len] != ':')
@@ -105,19 +109,19 @@ static void format_entry(const struct manifest_join *j, struct buf *record)
 	tag = span_of(name.data, span_find(name, ' '));
 	/* CertUtil's heading is "TAG hash of NAME". Any other is from gpg: write "HEX  NAME". */
 	if (!span_starts(span_from(name, tag.len), SPAN_LITERAL(CERTUTIL_INFIX))) {
-		buf_addf(record, "%s%s", j->digits.data, name.len > 0 ? "  " : "");
+		buf_addf(record, "%s%s", join->digits.data, name.len > 0 ? "  " : "");
 		buf_add(record, name);
 		return;
 	}
 	/* For CertUtil, write "TAG (NAME) = HEX". */
 	name = span_from(name, tag.len + strlen(CERTUTIL_INFIX));
 	/* The versions of CertUtil that put spaces between the bytes write "of file NAME". */
-	if (j->group_count > 1 && span_starts(name, SPAN_LITERAL("file ")))
+	if (join->group_count > 1 && span_starts(name, SPAN_LITERAL("file ")))
 		name = span_from(name, strlen("file "));
 	buf_add(record, tag);
 	buf_add(record, SPAN_LITERAL(" ("));
 	buf_add(record, name);
-	buf_addf(record, ") = %s", j->digits.data);
+	buf_addf(record, ") = %s", join->digits.data);
 }
 
 bool manifest_join_flush(struct manifest_join *j)
@@ -137,30 +141,30 @@ bool manifest_join_flush(struct manifest_join *j)
 	return should_continue;
 }
 
-bool manifest_join_add(struct manifest_join *j, struct span record, uint64_t number)
+bool manifest_join_add(struct manifest_join *join, struct span record, uint64_t number)
 {
 	struct span line = number == 1 ? utf8_skip_bom(record) : record;
 
-	if (j->is_other_format)
-		return j->fn(j->context, record, number);
+	if (join->is_other_format) /* an earlier line was an ordinary one, so nothing is joined */
+		return join->fn(join->context, record, number);
 	while (span_ends(line, SPAN_LITERAL("\r")))
 		line.len--;
 	/* A line of hexadecimal groups continues the pending entry, up to the longest digest. */
-	if (j->pending_line != 0 && j->digits.size < 2 * LIMIT_DIGEST_BYTES &&
+	if (join->pending_line != 0 && join->digits.size < 2 * LIMIT_DIGEST_BYTES &&
 	    count_groups(line) > 0) {
-		add_groups(j, line);
+		add_groups(join, line);
 		return true;
 	}
 	/* Any other line ends the pending entry. */
-	if (!manifest_join_flush(j))
+	if (!manifest_join_flush(join))
 		return false;
 	if (span_equal(line, SPAN_LITERAL(CERTUTIL_END)))
 		return true; /* drop CertUtil's closing line */
 	/* Empty lines and comments say nothing about the format. */
 	if (line.len > 0 && line.data[0] != '#' && line.data[0] != ';') {
-		if (start_entry(j, line, number))
+		if (start_entry(join, line, number))
 			return true;
-		j->is_other_format = true;
+		join->is_other_format = true;
 	}
-	return j->fn(j->context, record, number);
+	return join->fn(join->context, record, number);
 }

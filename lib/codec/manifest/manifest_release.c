@@ -46,6 +46,7 @@ static struct span field_of(struct span line)
 	return span_of(line.data, len < line.len && line.data[len] == ':' ? len : 0);
 }
 
+/* Return whether a line is a standard field with a value, or the heading of a list of files. */
 static bool starts_release(struct span line)
 {
 	struct span field = field_of(line), value = span_from(line, field.len + 1);
@@ -61,13 +62,16 @@ static bool is_continuation(struct span line)
 	return line.data[0] == ' ' || line.data[0] == '\t';
 }
 
+/* Parse a line of a list of files, which has the form " HEX SIZE NAME". */
 static bool parse_entry(struct span line, struct manifest_entry *e)
 {
 	struct span digits, size;
 
-	if (!is_continuation(line) || !span_word(&line, &digits) || !span_word(&line, &size) ||
-	    !manifest_digest_parse(digits, e) || e->encoding != MANIFEST_HEX || e->part_count > 0 ||
-	    num_parse(size, 0, UINT64_MAX, &e->size) < 0)
+	if (!is_continuation(line) || !span_word(&line, &digits) || !span_word(&line, &size))
+		return false;
+	if (!manifest_digest_parse(digits, e) || e->encoding != MANIFEST_HEX || e->part_count > 0)
+		return false; /* not a plain hexadecimal digest */
+	if (num_parse(size, 0, UINT64_MAX, &e->size) < 0)
 		return false;
 	e->name = span_trim(line);
 	e->has_size = true;
@@ -83,54 +87,55 @@ static bool is_standard(const struct manifest_reader *r, struct span line)
 	return starts_release(line) || (r->field[0] != '\0' && parse_entry(line, &entry));
 }
 
-bool manifest_release_skip(struct manifest_reader *r, struct span line, bool is_entry)
+bool manifest_release_skip(struct manifest_reader *reader, struct span line, bool is_entry)
 {
 	struct manifest_entry entry;
 	struct span field;
 	enum digest_id id;
 
-	if (!r->has_fields) { /* no field of a Release file has been seen yet */
-		if (r->has_entry || r->is_hashdeep || r->is_sfv)
+	if (!reader->has_fields) { /* no field of a Release file has been seen yet */
+		if (reader->has_entry || reader->is_hashdeep || reader->is_sfv)
 			return false; /* the manifest has another format */
 		if (!starts_release(line))
 			return false; /* not one of the standard fields */
 	}
-	if (!r->is_release && r->has_entry)
+	if (!reader->is_release && reader->has_entry)
 		return false; /* the fields were only a preamble of another format */
-	if (is_entry && !is_standard(r, line))
-		return false;
-	r->has_fields = true;
+	if (is_entry && !is_standard(reader, line))
+		return false; /* an entry of another format must be verified */
+	reader->has_fields = true;
 	field = field_of(line);
 	if (field.len > 0) { /* a new field starts */
-		memset(r->field, 0, sizeof(r->field));
+		memset(reader->field, 0, sizeof(reader->field));
 		if (span_trim(span_from(line, field.len + 1)).len > 0)
-			return true;
+			return true; /* a field with a value is metadata */
 		/* A field such as "SHA256:" with nothing after the colon starts a list of files. */
-		memcpy(r->field, field.data,
-		       field.len < sizeof(r->field) ? field.len : sizeof(r->field) - 1);
-		r->is_release |= alg_of_field(field) != DIGEST_COUNT;
+		memcpy(reader->field, field.data,
+		       field.len < sizeof(reader->field) ? field.len : sizeof(reader->field) - 1);
+		reader->is_release |= alg_of_field(field) != DIGEST_COUNT;
 		return true;
 	}
 	if (!is_continuation(line))
 		return false; /* neither a field nor a part of one */
-	if (r->field[0] == '\0')
-		return true; /* it continues the text of a field */
-	id = alg_of_field(span_str(r->field)); /* DIGEST_COUNT if it names no known algorithm */
+	/* reader->field holds the name of the current field only if that may list files. */
+	if (reader->field[0] == '\0')
+		return true; /* the line continues the text of a metadata field */
+	id = alg_of_field(span_str(reader->field)); /* DIGEST_COUNT if it is unknown */
 	/* "apt-ftparchive release . >Release" lists its own incomplete output. */
-	if (r->is_release && span_ends(line, SPAN_LITERAL(" Release")))
+	if (reader->is_release && span_ends(line, SPAN_LITERAL(" Release")))
 		return true;
 	/* An entry of a known algorithm is skipped only if another one has been requested. */
 	if (id != DIGEST_COUNT)
-		return r->algs_only != 0 && (r->algs_only >> id & 1) == 0;
+		return reader->algs_only != 0 && (reader->algs_only >> id & 1) == 0;
 	/*
 	 * Any other field is metadata, unless it lists files with an unknown algorithm. Assume that
 	 * only if the line parses as an entry, its digest is at least as long as MD5, and the user
 	 * has requested no particular algorithm.
 	 */
-	if (r->algs_only != 0 || !parse_entry(line, &entry) ||
+	if (reader->algs_only != 0 || !parse_entry(line, &entry) ||
 	    entry.digest_size < digest_alg(DIGEST_MD5)->size)
 		return true;
-	r->is_release = true; /* the field lists files with an unknown algorithm */
+	reader->is_release = true; /* the field lists files with an unknown algorithm */
 	return false;
 }
 

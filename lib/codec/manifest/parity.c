@@ -148,6 +148,11 @@ bool parity_fits(const char head[static PARITY_HEAD_BYTES], struct span table)
 	return read_head(head, &crc) == table.len && crc32c(0, table) == crc;
 }
 
+static struct parity_file *last_file(struct parity_set *set)
+{
+	return &set->files[set->data_count + set->parity_count - 1];
+}
+
 /* Decode one file with its checksums and add it to the set. Return false if it is invalid. */
 static bool read_file(struct parity_set *set, struct wire *w, bool is_parity)
 {
@@ -164,7 +169,7 @@ static bool read_file(struct parity_set *set, struct wire *w, bool is_parity)
 	if (wire_error(w) < 0)
 		return false;
 	parity_add(set, name, size, is_parity);
-	file = &set->files[set->data_count + set->parity_count - 1];
+	file = last_file(set);
 	for (size_t b = 0; b < blocks; b++)
 		file->crcs[b] = wire_u32(&crcs);
 	return true;
@@ -198,8 +203,7 @@ int parity_read(struct parity_set *set, struct span table, struct err *err)
 	/* Each parity file must have the length that the data files determine. */
 	while (is_valid && set->parity_count < parity_count)
 		is_valid = read_file(set, &w, /* is_parity */ true) &&
-			   set->files[set->data_count + set->parity_count - 1].size ==
-				   parity_length(set);
+			   last_file(set)->size == parity_length(set);
 	if (!is_valid || wire_done(&w) < 0)
 		return err_set(err, -EBADMSG, "the table of the set is damaged");
 	return 0;

@@ -165,7 +165,7 @@ size_t heartbeat_sign(const struct heartbeat *h, struct hmac *hmac,
 	wire_put_u64(&w, h->number);
 	wire_put_u64(&w, h->sent_us);
 	wire_put_u32(&w, h->interval_us);
-	wire_put_u32(&w, 0); /* includes a placeholder for the size of the fields */
+	wire_put_u32(&w, 0); /* two zero bytes, and a placeholder for the size of the fields */
 	put_fields(&w, h);
 	/* Fill in the placeholder, and then append the MAC of everything so far. */
 	fields_size = w.used - HEARTBEAT_HEAD_BYTES;

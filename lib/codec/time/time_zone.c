@@ -150,6 +150,10 @@ static bool parse_change(struct span *rest, struct change *c)
 	return parse_time(rest, 167, &c->time_s); /* RFC 9636 allows up to 167 hours */
 }
 
+/*
+ * Parse a TZ string such as "CET-1CEST,M3.5.0,M10.5.0/3": the name and offset of standard time, and
+ * optionally the name, offset, start and end of daylight saving time.
+ */
 static bool parse_rule(struct span rest, struct rule *r)
 {
 	if (!parse_name(&rest) || !parse_offset(&rest, &r->standard_s))
@@ -157,7 +161,7 @@ static bool parse_rule(struct span rest, struct rule *r)
 	r->daylight_s = r->standard_s;
 	if (rest.len == 0)
 		return true;
-	r->daylight_s += CALENDAR_HOUR_S;
+	r->daylight_s += CALENDAR_HOUR_S; /* the default if no offset follows the name */
 	if (!parse_name(&rest))
 		return false;
 	if (!span_starts(rest, SPAN_LITERAL(",")) && !parse_offset(&rest, &r->daylight_s))
@@ -187,12 +191,12 @@ static int64_t change_day(const struct change *c, int64_t year)
  * Return the offset that a yearly daylight saving rule gives at time_s, and the time of the rule's
  * next change.
  */
-static struct time_zone_period rule_period(const struct rule *r, int64_t time_s)
+static struct time_zone_period rule_period(const struct rule *rule, int64_t time_s)
 {
-	struct time_zone_period period = { .offset_s = r->standard_s, .end_s = INT64_MAX };
+	struct time_zone_period period = { .offset_s = rule->standard_s, .end_s = INT64_MAX };
 	int64_t year = calendar_date_of(calendar_day_of(time_s)).year, latest_s = INT64_MIN;
 
-	if (r->daylight_s == r->standard_s)
+	if (rule->daylight_s == rule->standard_s)
 		return period; /* there is no daylight saving time */
 	/*
 	 * A change can lie up to a week outside its year, so visit the start and the end of
@@ -200,12 +204,13 @@ static struct time_zone_period rule_period(const struct rule *r, int64_t time_s)
 	 */
 	for (int i = 0; i < 10; i++) { /* i / 2 counts the years, from year - 2 to year + 2 */
 		bool is_start = i % 2 == 0;
-		const struct change *c = is_start ? &r->start : &r->end;
+		const struct change *change = is_start ? &rule->start : &rule->end;
 		/*
 		 * The rule is in local time, so subtract the offset that applies before the change.
 		 */
-		int64_t change_s = change_day(c, year - 2 + i / 2) * CALENDAR_DAY_S + c->time_s -
-				   (is_start ? r->standard_s : r->daylight_s);
+		int64_t change_s = change_day(change, year - 2 + i / 2) * CALENDAR_DAY_S +
+				   change->time_s -
+				   (is_start ? rule->standard_s : rule->daylight_s);
 
 		if (change_s > time_s && change_s < period.end_s)
 			period.end_s = change_s; /* the earliest change after time_s */
@@ -215,7 +220,7 @@ static struct time_zone_period rule_period(const struct rule *r, int64_t time_s)
 		 */
 		if (change_s <= time_s && change_s >= latest_s) {
 			latest_s = change_s;
-			period.offset_s = is_start ? r->daylight_s : r->standard_s;
+			period.offset_s = is_start ? rule->daylight_s : rule->standard_s;
 		}
 	}
 	return period;
@@ -231,13 +236,14 @@ static size_t read_count(struct wire *w)
 	return 0;
 }
 
+/* Read a TZif header. Fail for version 1, which has neither 64-bit times nor a footer. */
 static struct header read_header(struct wire *w)
 {
 	struct header h;
 
 	if (!span_equal(wire_raw(w, 4), SPAN_LITERAL("TZif")) || wire_u8(w) < '2')
 		wire_fail(w);
-	wire_raw(w, 15);
+	wire_raw(w, 15); /* reserved */
 	h.ut_flags = read_count(w);
 	h.standard_flags = read_count(w);
 	h.leap_seconds = read_count(w);
@@ -261,27 +267,30 @@ static bool read_offset(struct span types, size_t index, int32_t *offset_s_out)
  * transition times, an index into the local time types for each, and the types, which hold the UTC
  * offsets. Return false if it is malformed.
  */
-static bool read_data(struct wire *w, const struct header *h, struct span file, struct time_zone *z)
+static bool read_data(struct wire *w, const struct header *header, struct span file,
+		      struct time_zone *zone)
 {
-	struct wire times = wire_reader(wire_raw(w, h->transitions * 8));
-	struct wire indexes = wire_reader(wire_raw(w, h->transitions));
-	struct span types = wire_raw(w, h->types * TYPE_BYTES), footer;
+	struct wire times = wire_reader(wire_raw(w, header->transitions * 8));
+	struct wire indexes = wire_reader(wire_raw(w, header->transitions));
+	struct span types = wire_raw(w, header->types * TYPE_BYTES), footer;
 	int32_t last_offset_s;
 
-	wire_raw(w, h->name_bytes + h->standard_flags + h->ut_flags); /* not needed */
+	/* Skip the abbreviations and the flags, which are not needed. */
+	wire_raw(w, header->name_bytes + header->standard_flags + header->ut_flags);
 	/* The footer starts with a newline. Type 0 applies before the first transition. */
 	footer = wire_raw(w, 1);
-	if (!span_equal(footer, SPAN_LITERAL("\n")) || !read_offset(types, 0, &z->first_offset_s))
+	if (!span_equal(footer, SPAN_LITERAL("\n")) ||
+	    !read_offset(types, 0, &zone->first_offset_s))
 		return false;
-	last_offset_s = z->first_offset_s;
-	z->transitions = mem_zalloc(h->transitions, sizeof(z->transitions[0]));
-	for (; z->count < h->transitions; z->count++) {
-		struct transition *t = &z->transitions[z->count];
+	last_offset_s = zone->first_offset_s;
+	zone->transitions = mem_zalloc(header->transitions, sizeof(zone->transitions[0]));
+	for (; zone->count < header->transitions; zone->count++) {
+		struct transition *t = &zone->transitions[zone->count];
 
 		t->time_s = (int64_t)wire_u64(&times);
 		if (t->time_s > TRANSITION_MAX_S)
 			return false;
-		if (z->count > 0 && t->time_s <= t[-1].time_s)
+		if (zone->count > 0 && t->time_s <= t[-1].time_s)
 			return false; /* the times must ascend */
 		if (!read_offset(types, wire_u8(&indexes), &t->offset_s))
 			return false;
@@ -295,8 +304,8 @@ static bool read_data(struct wire *w, const struct header *h, struct span file, 
 	if (span_find(footer, '\n') == footer.len)
 		return false;
 	footer.len = span_find(footer, '\n');
-	z->rule.standard_s = z->rule.daylight_s = last_offset_s;
-	return footer.len == 0 || parse_rule(footer, &z->rule);
+	zone->rule.standard_s = zone->rule.daylight_s = last_offset_s;
+	return footer.len == 0 || parse_rule(footer, &zone->rule);
 }
 
 int time_zone_parse_file(struct time_zone **out, struct span file, struct err *err)
