@@ -27,6 +27,7 @@ static void move_up(struct timer_heap *all, struct deadline *d)
 	put(all, position, d);
 }
 
+/* Move d down until no child is earlier. Positions start at 1, so position n is heap[n - 1]. */
 static void move_down(struct timer_heap *all, struct deadline *d)
 {
 	size_t position = d->position, child;

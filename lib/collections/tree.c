@@ -212,6 +212,7 @@ struct tree_node *tree_add(struct tree *t, struct span key)
 {
 	struct tree_node *up = NULL, *node = t->root;
 	int order = 0;
+	size_t size;
 
 	assert(key.len < UINT32_MAX);
 	while (node != NULL) {
@@ -223,9 +224,8 @@ struct tree_node *tree_add(struct tree *t, struct span key)
 	}
 	assert(t->summarize == NULL || t->count < UINT32_MAX);
 	/* The key starts in the struct's final padding, but allocate at least the struct. */
-	node = mem_alloc(offsetof(struct tree_node, key) + key.len < sizeof(*node)
-				 ? sizeof(*node)
-				 : offsetof(struct tree_node, key) + key.len);
+	size = offsetof(struct tree_node, key) + key.len;
+	node = mem_alloc(size < sizeof(*node) ? sizeof(*node) : size);
 	*node = (struct tree_node){ .up = up, .key_size = (uint32_t)key.len };
 	if (key.len > 0)
 		memcpy(node->key, key.data, key.len);
@@ -243,7 +243,7 @@ static void repair_removed(struct tree *t, struct tree_node *node, int side)
 {
 	while (node != NULL) {
 		struct tree_node *up = node->up;
-		int up_side = up != NULL && up->child[LARGER] == node;
+		int up_side = up != NULL && up->child[LARGER] == node ? LARGER : SMALLER;
 
 		node->balance = (int8_t)(node->balance - (side == LARGER ? 1 : -1));
 		if (node->balance == 1 || node->balance == -1)

@@ -174,7 +174,8 @@ static ssize_t write_once(int fd, struct span bytes, int flags)
 	pthread_sigmask(SIG_BLOCK, &blocked, &before);
 	n = write_with_flags(fd, bytes, flags);
 	error = errno;
-	if (n != (ssize_t)bytes.len) /* a reader that leaves during the write also raises it */
+	/* Discard a pending SIGPIPE. A reader that leaves during a partial write raises it too. */
+	if (n != (ssize_t)bytes.len)
 		(void)sigtimedwait(&blocked, NULL, &(struct timespec){ 0 });
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	errno = error;
@@ -352,7 +353,7 @@ void fd_release(int fd)
 }
 
 /* Close fd if must_close is set, and otherwise set close-on-exec. Skip it if it is in `kept`. */
-static void withdraw(int fd, bool must_close, const int *kept, size_t count)
+static void close_or_mark(int fd, bool must_close, const int *kept, size_t count)
 {
 	for (size_t i = 0; i < count; i++)
 		if (fd == kept[i])
@@ -366,7 +367,7 @@ static void withdraw(int fd, bool must_close, const int *kept, size_t count)
  * it. This is the fallback for close_range, which needs Linux 5.9 or 5.11, and which some
  * containers forbid.
  */
-static void withdraw_each(bool must_close, const int *kept, size_t count)
+static void close_or_mark_each(bool must_close, const int *kept, size_t count)
 {
 	DIR *listing = opendir("/proc/self/fd");
 	const struct dirent *entry;
@@ -374,14 +375,14 @@ static void withdraw_each(bool must_close, const int *kept, size_t count)
 
 	if (listing == NULL) { /* without /proc, try every possible number */
 		for (int fd = getdtablesize() - 1; fd > STDERR_FILENO; fd--)
-			withdraw(fd, must_close, kept, count);
+			close_or_mark(fd, must_close, kept, count);
 		return;
 	}
 	while ((entry = readdir(listing)) != NULL) {
 		if (num_parse(span_str(entry->d_name), STDERR_FILENO + 1, INT32_MAX, &number) != 0)
 			continue; /* ".", ".." or a standard descriptor */
 		if ((int)number != dirfd(listing))
-			withdraw((int)number, must_close, kept, count);
+			close_or_mark((int)number, must_close, kept, count);
 	}
 	closedir(listing);
 }
@@ -389,7 +390,7 @@ static void withdraw_each(bool must_close, const int *kept, size_t count)
 void fd_keep_all_private(void)
 {
 	if (close_range(3, ~0U, CLOSE_RANGE_CLOEXEC) < 0)
-		withdraw_each(false, NULL, 0);
+		close_or_mark_each(/* must_close */ false, NULL, 0);
 }
 
 void fd_close_others(const int *kept, size_t count)
@@ -405,7 +406,7 @@ void fd_close_others(const int *kept, size_t count)
 		if (next_kept > from &&
 		    close_range((unsigned)from, (unsigned)next_kept - 1, 0) < 0) {
 			/* Without close_range, close the descriptors one by one. */
-			withdraw_each(true, kept, count);
+			close_or_mark_each(/* must_close */ true, kept, count);
 			return;
 		}
 		from = next_kept < INT32_MAX ? next_kept + 1 : next_kept;

@@ -113,11 +113,11 @@ static struct span write_now(struct span piece)
 	struct stat st;
 
 	if (fd_stat(STDERR_FILENO, &st) < 0)
-		return span_from(piece, piece.len);
+		return span_from(piece, piece.len); /* discard the piece */
 	if (S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode))
 		return span_from(piece, fd_write_nowait(STDERR_FILENO, piece));
 	if (S_ISCHR(st.st_mode) && isatty(STDERR_FILENO))
-		return piece;
+		return piece; /* a terminal can block, so leave it to the writer thread */
 	(void)!fd_write(STDERR_FILENO, piece); /* a failure cannot be reported */
 	return span_from(piece, piece.len);
 }
@@ -175,16 +175,17 @@ bool log_queue_write(struct span lines, bool is_urgent)
 
 void log_queue_flush(void)
 {
-	uint64_t began_ms = clock_now_ms(), progress_ms = began_ms, written = queue.written;
+	uint64_t began_ms = clock_now_ms(), last_progress_ms = began_ms;
+	uint64_t last_written = queue.written;
 
 	while (queue.has_writer) {
 		uint64_t now_ms = clock_now_ms();
 
-		if (queue.written != written) {
-			written = queue.written;
-			progress_ms = now_ms;
+		if (queue.written != last_written) {
+			last_written = queue.written;
+			last_progress_ms = now_ms;
 		}
-		if (now_ms - progress_ms >= LOG_QUEUE_STALL_MS ||
+		if (now_ms - last_progress_ms >= LOG_QUEUE_STALL_MS ||
 		    now_ms - began_ms >= LOG_QUEUE_FLUSH_MS)
 			return;
 		(void)poll(NULL, 0, 1); /* only a delay */

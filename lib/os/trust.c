@@ -158,30 +158,30 @@ static int check_config(const struct open_file *f, bool must_be_trusted, struct 
 }
 
 /* Check that an open file meets the requirements of `use`. Return 0 or a negative errno. */
-static int check_use(const struct open_file *f, enum trust_use use, struct err *err)
+static int check_use(const struct open_file *file, enum trust_use use, struct err *err)
 {
 	int r = 0;
 
 	switch (use) {
 	case TRUST_CONFIG:
-		return check_config(f, true, err); /* it must be trusted */
+		return check_config(file, /* must_be_trusted */ true, err);
 	case TRUST_CLIENT_CONFIG:
 		/*
 		 * The file must be trusted only if the caller is root. Its writer could redirect
 		 * root to a store in which every lock is free.
 		 */
-		return check_config(f, geteuid() == 0, err);
+		return check_config(file, geteuid() == 0, err);
 	case TRUST_CONFIG_DIRECTORY:
-		return trust_check_fd(f->fd, f->path, err);
+		return trust_check_fd(file->fd, file->path, err);
 	case TRUST_INPUT:
 	case TRUST_SECRET:
-		if (!is_standard_input(f->path, use))
-			r = prepare_input(f, err);
+		if (!is_standard_input(file->path, use))
+			r = prepare_input(file, err);
 		break;
 	}
 	if (r < 0 || use == TRUST_INPUT)
 		return r;
-	return trust_check_secret(f->st.st_mode, f->path, err);
+	return trust_check_secret(file->st.st_mode, file->path, err);
 }
 
 int trust_open(const char *path, enum trust_use use, mode_t *mode_out, struct err *err)
@@ -222,6 +222,7 @@ struct path_check {
 	bool is_in_sticky; /* other users can add entries to the last directory so far */
 };
 
+/* Refuse a component of a path that an untrusted user owns or can write to. */
 static int check_component(void *arg, const struct safe_path_component *c, struct err *err)
 {
 	struct path_check *check = arg;
@@ -393,9 +394,7 @@ struct span trust_first_word(const char *command)
 {
 	const char *start = command + strspn(command, " \t\n");
 	const bool is_quoted = *start == '\'' || *start == '"';
-	/*
-	 * Skip the opening quote, and end the word at the first character with a special meaning.
-	 */
+	/* Skip the opening quote, and end the word at the first special character. */
 	const char *word = start + is_quoted;
 	const size_t size = strcspn(word, is_quoted ? "'\"$`\\" : "'\"$`\\ \t\n;|&<>(){*?[=");
 	/* Skip the closing quote. */
@@ -407,8 +406,9 @@ struct span trust_first_word(const char *command)
 	const bool is_descriptor =
 		(*end == '<' || *end == '>') && strspn(start, "0123456789") == size;
 	const bool is_special = strchr("~#!", *start) != NULL; /* only at the start of a word */
+	const bool is_program = is_whole && !is_function && !is_descriptor && !is_special;
 
-	return span_of(word, is_whole && !is_function && !is_descriptor && !is_special ? size : 0);
+	return span_of(word, is_program ? size : 0);
 }
 
 int trust_check_command(const char *command, const char *directory, struct err *err)
