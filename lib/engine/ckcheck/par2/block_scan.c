@@ -121,10 +121,10 @@ static int hash_window(struct block_scan *s, uint64_t offset, struct digest *dig
  * Report each wanted slice that equals the window at `offset`, whose CRC register is window_crc,
  * and remove it from the hash table. Return 1 if any does, 0 if none does, or a negative errno.
  */
-static int match(struct block_scan *s, uint32_t window_crc, uint64_t offset,
-		 block_scan_found_fn *found, void *context)
+static int report_matches(struct block_scan *s, uint32_t window_crc, uint64_t offset,
+			  block_scan_found_fn *found, void *context)
 {
-	uint32_t *link = &s->buckets[window_crc % BUCKETS], ignored;
+	uint32_t *link = &s->buckets[window_crc % BUCKETS], unused_crc;
 	uint8_t window_md5[LIMIT_DIGEST_BYTES];
 	struct digest *digest = NULL;
 	int is_found = 0, r = 0;
@@ -139,7 +139,7 @@ static int match(struct block_scan *s, uint32_t window_crc, uint64_t offset,
 		if (crc_matches && digest == NULL) {
 			r = digest_open(&digest, DIGEST_MD5, NULL);
 			if (r == 0)
-				r = hash_window(s, offset, digest, &ignored);
+				r = hash_window(s, offset, digest, &unused_crc);
 			if (r == 0)
 				r = digest_end(digest, window_md5);
 		}
@@ -180,16 +180,17 @@ int block_scan_file(struct block_scan *s, const char *path, uint64_t from, uint6
 		r = hash_window(s, offset, NULL, &window_crc);
 	}
 	while (r == 0 && s->unfound_count > 0 && offset < end) {
-		size_t size = end - offset < PIECE_BYTES ? (size_t)(end - offset) : PIECE_BYTES;
+		size_t piece_size =
+			end - offset < PIECE_BYTES ? (size_t)(end - offset) : PIECE_BYTES;
 
 		/*
 		 * Fill s->entering and s->leaving with the next bytes at the two ends of the
 		 * window. Then slide it byte by byte, until r is 1 (a match) or an error.
 		 */
-		r = read_pieces(s, offset, size);
-		for (size_t i = 0; i < size && r == 0; i++, offset++) {
+		r = read_pieces(s, offset, piece_size);
+		for (size_t i = 0; i < piece_size && r == 0; i++, offset++) {
 			if (s->buckets[window_crc % BUCKETS] != 0)
-				r = match(s, window_crc, offset, found, context);
+				r = report_matches(s, window_crc, offset, found, context);
 			/* Roll the CRC: add the entering byte, and cancel the leaving one. */
 			window_crc = s->enter_crc[(window_crc ^ (uint8_t)s->entering[i]) & 255] ^
 				     window_crc >> 8 ^ s->leave_crc[(uint8_t)s->leaving[i]];

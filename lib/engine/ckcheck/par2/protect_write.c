@@ -117,7 +117,7 @@ static int open_output(const struct protect_write *protect, struct file_replace 
  */
 static int open_volumes(struct write_context *w, struct err *err)
 {
-	size_t total = w->config->recovery_count, largest = 0;
+	size_t total = w->config->recovery_count, largest_count = 0;
 	size_t capacity = w->config->has_one_volume ? total : 1;
 	int r = 0;
 
@@ -126,14 +126,14 @@ static int open_volumes(struct write_context *w, struct err *err)
 
 		v->first = first;
 		v->count = total - first < capacity ? total - first : capacity;
-		largest = v->count > largest ? v->count : largest;
+		largest_count = v->count > largest_count ? v->count : largest_count;
 		v->file = (struct file_replace)FILE_REPLACE_INIT;
 	}
 	for (size_t i = 0; i < w->volume_count && r == 0; i++) {
 		struct volume *v = &w->volumes[i];
 
-		/* `total` and `largest` determine the widths of the numbers in the name. */
-		v->name = volume_path(w->config->stem, v, total, largest);
+		/* The two counts determine the widths of the numbers in the name. */
+		v->name = volume_path(w->config->stem, v, total, largest_count);
 		r = open_output(w->config, &v->file, v->name, err);
 		if (r < 0)
 			r = err_wrap(err, r, "%s", v->name);
@@ -289,7 +289,7 @@ static int make_volumes(struct write_context *w, struct err *err)
 		exponents[i] = (uint16_t)i;
 	r = encode_run(&job);
 	mem_free(exponents);
-	if (r < 0) {
+	if (r < 0) { /* if an input could not be read, name it in the message */
 		r = err_set_errno(err, r);
 		return w->unreadable != NULL ? err_wrap(err, r, "%s", w->unreadable) : r;
 	}
@@ -339,7 +339,10 @@ static bool is_named(const struct file_replace *f)
 	       own.st_dev == named.st_dev && own.st_ino == named.st_ino;
 }
 
-/* Name all files or none. A partial set would block the next attempt, or look damaged. */
+/*
+ * Give the volumes and then the index file their final names. If that fails for one, remove them
+ * all, because a partial set would block the next attempt, or look damaged.
+ */
 static int name_files(struct write_context *w, struct file_replace *index, struct err *err)
 {
 	struct file_replace *files[VOLUMES_MAX + 1];
@@ -350,6 +353,7 @@ static int name_files(struct write_context *w, struct file_replace *index, struc
 		files[count] = count < w->volume_count ? &w->volumes[count].file : index;
 		r = file_replace_commit(files[count], err);
 	}
+	/* `count` includes the file whose commit has failed, which may have its name already. */
 	while (r < 0 && count-- > 0)
 		if (is_named(files[count]))
 			(void)unlinkat(files[count]->dir_fd, files[count]->name, 0);
@@ -362,14 +366,14 @@ static int name_files(struct write_context *w, struct file_replace *index, struc
  */
 static int commit(struct write_context *w, struct err *err)
 {
-	struct buf name = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct buf index_path = BUF_INIT(LIMIT_RECORD_BYTES);
 	struct file_replace index = FILE_REPLACE_INIT;
 	int r = 0;
 
-	buf_addf(&name, "%s.par2", w->config->stem);
-	r = open_output(w->config, &index, name.data, err);
+	buf_addf(&index_path, "%s.par2", w->config->stem);
+	r = open_output(w->config, &index, index_path.data, err);
 	if (r == 0) {
-		set_permissions(w->config, &index, name.data);
+		set_permissions(w->config, &index, index_path.data);
 		r = fd_write(index.fd, buf_span(&w->packets));
 		r = r < 0 ? err_set_errno(err, r) : 0;
 	}
@@ -380,14 +384,14 @@ static int commit(struct write_context *w, struct err *err)
 	if (r == 0 && w->config->is_undone_by_signal) {
 		for (size_t i = 0; i < w->volume_count; i++)
 			cleanup_set(w->volumes[i].name);
-		cleanup_set(name.data);
+		cleanup_set(index_path.data);
 	}
 	if (r == 0)
 		r = name_files(w, &index, err);
 	if (r == 0 && w->config->json != NULL)
-		write_rows(w, name.data);
+		write_rows(w, index_path.data);
 	file_replace_release(&index);
-	buf_release(&name);
+	buf_release(&index_path);
 	return r;
 }
 

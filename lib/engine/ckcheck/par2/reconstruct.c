@@ -172,10 +172,13 @@ static bool verify_results(const struct reconstruction *reconstruction)
 	for (size_t f = 0; f < set->file_count; f++) {
 		const struct par2_file *file = &set->files[f];
 
-		for (size_t i = 0; i < file->slice_count; i++)
-			if (!reconstruction->blocks->locations[file->slice_first + i].is_known &&
-			    memcmp(&result++->md5, &file->slices[i].md5, sizeof(struct md5)) != 0)
+		for (size_t i = 0; i < file->slice_count; i++) {
+			if (reconstruction->blocks->locations[file->slice_first + i].is_known)
+				continue; /* only the lost blocks have results */
+			if (memcmp(&result->md5, &file->slices[i].md5, sizeof(struct md5)) != 0)
 				return false;
+			result++;
+		}
 	}
 	return true;
 }
@@ -209,14 +212,14 @@ static int reconstruct(struct reconstruction *reconstruction, uint64_t jobs, str
 int reconstruct_blocks(const struct blocks *b, int fd, uint64_t jobs, struct err *err)
 {
 	const struct par2_set *set = b->volumes->set;
-	struct reconstruction s = {
+	struct reconstruction reconstruction = {
 		.blocks = b,
 		.fd = fd,
 		.reader = SLICE_READER_INIT(b->volumes->tree, b->volumes->progress),
 		.recovery_reader = SLICE_READER_INIT(b->volumes->volume_tree, b->volumes->progress)
 	};
 	uint16_t *constants, *lost_constants;
-	size_t found = 0;
+	size_t lost_index = 0;
 	int r;
 
 	if (b->lost > b->volumes->recovery_count)
@@ -225,27 +228,27 @@ int reconstruct_blocks(const struct blocks *b, int fd, uint64_t jobs, struct err
 			       num_plural(b->volumes->recovery_count));
 	constants = mem_zalloc(set->slice_count, sizeof(*constants));
 	lost_constants = mem_zalloc(b->lost, sizeof(*lost_constants));
-	s.chosen = mem_zalloc(b->lost, sizeof(*s.chosen));
-	s.results = mem_zalloc(b->lost, sizeof(*s.results));
-	s.exponents = mem_zalloc(b->lost, sizeof(*s.exponents));
-	s.factors = mem_zalloc(b->lost * b->lost, sizeof(*s.factors));
+	reconstruction.chosen = mem_zalloc(b->lost, sizeof(*reconstruction.chosen));
+	reconstruction.results = mem_zalloc(b->lost, sizeof(*reconstruction.results));
+	reconstruction.exponents = mem_zalloc(b->lost, sizeof(*reconstruction.exponents));
+	reconstruction.factors = mem_zalloc(b->lost * b->lost, sizeof(*reconstruction.factors));
 	/* Each slice has a Reed-Solomon constant. Those of the lost slices define the matrix. */
 	reed_solomon_constants(constants, set->slice_count);
 	for (size_t i = 0; i < set->slice_count; i++)
 		if (!b->locations[i].is_known)
-			lost_constants[found++] = constants[i];
-	if (choose_recovery_blocks(&s, lost_constants))
-		r = fd < 0 ? 0 : reconstruct(&s, jobs, err);
+			lost_constants[lost_index++] = constants[i];
+	if (choose_recovery_blocks(&reconstruction, lost_constants))
+		r = fd < 0 ? 0 : reconstruct(&reconstruction, jobs, err);
 	else
 		r = err_set(err, -ENODATA,
 			    "the recovery blocks are linearly dependent, so more are needed");
 	mem_free(constants);
 	mem_free(lost_constants);
-	mem_free(s.chosen);
-	mem_free(s.results);
-	mem_free(s.exponents);
-	mem_free(s.factors);
-	slice_reader_release(&s.reader);
-	slice_reader_release(&s.recovery_reader);
+	mem_free(reconstruction.chosen);
+	mem_free(reconstruction.results);
+	mem_free(reconstruction.exponents);
+	mem_free(reconstruction.factors);
+	slice_reader_release(&reconstruction.reader);
+	slice_reader_release(&reconstruction.recovery_reader);
 	return r;
 }

@@ -74,6 +74,7 @@ char *volumes_stem(const char *path)
 	if (stem.len > 5 && span_case_ends(stem, SPAN_LITERAL(".par2")))
 		stem.len -= 5;
 	volume = memrchr(stem.data, '.', stem.len);
+	/* Also remove a suffix of the form ".volFIRST+COUNT". */
 	if (volume != NULL && is_numbered(volume) &&
 	    memchr(volume, '+', stem.len - (size_t)(volume - stem.data)) != NULL)
 		stem.len = (size_t)(volume - stem.data);
@@ -146,44 +147,45 @@ static void set_oldest(const struct volume *v)
 }
 
 /* Add one intact packet of the volume to the set that is being loaded. */
-static int add_packet(void *context, uint64_t offset, const struct par2_header *h)
+static int add_packet(void *context, uint64_t offset, const struct par2_header *header)
 {
-	struct volume *v = context;
-	struct volumes *all = v->all;
-	uint64_t body_size = h->size - PAR2_HEADER_BYTES;
+	struct volume *volume = context;
+	struct volumes *all = volume->all;
+	uint64_t body_size = header->size - PAR2_HEADER_BYTES;
 	char *body;
 	int r = 0;
 
 	/* The first packet determines which set is loaded. */
 	if (!all->has_id) {
-		all->set->id = h->set;
-		set_oldest(v);
+		all->set->id = header->set;
+		set_oldest(volume);
 	}
 	all->has_id = true;
-	if (memcmp(&all->set->id, &h->set, sizeof(h->set)) != 0) {
+	if (memcmp(&all->set->id, &header->set, sizeof(header->set)) != 0) {
 		all->has_foreign_packets = true;
-		v->has_foreign_packets = true;
+		volume->has_foreign_packets = true;
 		return 0;
 	}
 	/* Keep all->oldest at the volume with the earliest mtime. */
-	if (repair_is_later(all->oldest.st_mtim, v->st.st_mtim))
-		set_oldest(v);
+	if (repair_is_later(all->oldest.st_mtim, volume->st.st_mtim))
+		set_oldest(volume);
 	/* All recovery packets must have the size of the first one; ignore any others. */
-	if (h->type == PAR2_RECOVERY && (all->packet_size == 0 || all->packet_size == h->size)) {
-		all->packet_size = h->size;
-		add_recovery(v, offset);
+	if (header->type == PAR2_RECOVERY &&
+	    (all->packet_size == 0 || all->packet_size == header->size)) {
+		all->packet_size = header->size;
+		add_recovery(volume, offset);
 	}
-	if (h->type == PAR2_CREATOR) /* it tells whether ckcheck has written the set */
-		all->is_own = is_own_creator(v, offset);
+	if (header->type == PAR2_CREATOR) /* it tells whether ckcheck has written the set */
+		all->is_own = is_own_creator(volume, offset);
 	/* Only the types before PAR2_RECOVERY (main, file and checksums) describe the set. */
-	if (h->type >= PAR2_RECOVERY)
+	if (header->type >= PAR2_RECOVERY)
 		return 0;
 	if (body_size > LIMIT_PAR2_PACKET_BYTES)
 		return 0;
 	body = mem_alloc((size_t)body_size);
-	if (fd_read_at(v->fd, body, (size_t)body_size, offset + PAR2_HEADER_BYTES) ==
+	if (fd_read_at(volume->fd, body, (size_t)body_size, offset + PAR2_HEADER_BYTES) ==
 	    (int64_t)body_size)
-		r = par2_add(all->set, h->type, span_of(body, (size_t)body_size), v->err);
+		r = par2_add(all->set, header->type, span_of(body, (size_t)body_size), volume->err);
 	mem_free(body);
 	return r;
 }
@@ -204,23 +206,23 @@ static void log_damage(const struct volumes *v, const struct packet_reader *p)
 /* Add the packets of one volume. A volume that cannot be opened is skipped with a warning. */
 static int read_volume(struct volumes *all, size_t number, struct err *err)
 {
-	struct volume v = { .all = all, .number = number, .err = err };
+	struct volume volume = { .all = all, .number = number, .err = err };
 	struct packet_reader packets = { .path = all->paths[number],
 					 .progress = all->progress,
 					 .fn = add_packet,
-					 .context = &v };
+					 .context = &volume };
 	struct stat st;
 	int r = 0;
 
-	packets.fd = v.fd = subtree_open_regular(all->volume_tree, packets.path, &st);
-	if (v.fd < 0) {
+	packets.fd = volume.fd = subtree_open_regular(all->volume_tree, packets.path, &st);
+	if (volume.fd < 0) {
 		struct err why;
 
-		(void)subtree_explain(&why, v.fd);
+		(void)subtree_explain(&why, volume.fd);
 		log_warning_cause(&why, "%s: skipped", packets.path);
 	} else {
 		packets.size = (uint64_t)st.st_size;
-		v.st = st;
+		volume.st = st;
 		r = packets_read(&packets);
 		/*
 		 * A lone, readable file without any valid packet gets no warning, because the
@@ -229,9 +231,9 @@ static int read_volume(struct volumes *all, size_t number, struct err *err)
 		if (r == 0 && (all->has_id || all->count > 1 || packets.error < 0))
 			log_damage(all, &packets);
 	}
-	if (v.has_foreign_packets)
+	if (volume.has_foreign_packets)
 		log_warning("%s: ignoring packets that belong to another set", packets.path);
-	fd_release(v.fd);
+	fd_release(volume.fd);
 	return r;
 }
 
@@ -304,13 +306,13 @@ static int load_set(struct volumes *v, const char *path, const char *directory, 
 	char *stem = volumes_stem(path);
 	char **others;
 	size_t other_count;
-	int ignored; /* unlisted volumes count as missing */
-	struct stat named = { .st_ino = 0 }, other;
-	int r = subtree_stat(v->volume_tree, path, &named);
+	int list_error; /* unlisted volumes count as missing */
+	struct stat named_st = { .st_ino = 0 }, other_st;
+	int r = subtree_stat(v->volume_tree, path, &named_st);
 
 	v->set = par2_new();
 	v->directory = repair_base_directory(directory, path);
-	others = volumes_list(v->volume_tree, stem, &other_count, &ignored);
+	others = volumes_list(v->volume_tree, stem, &other_count, &list_error);
 	mem_free(stem);
 	v->paths = mem_zalloc(other_count + 1, sizeof(*v->paths));
 	/* The named volume comes first. It may be missing if there are others. */
@@ -322,17 +324,17 @@ static int load_set(struct volumes *v, const char *path, const char *directory, 
 	} else {
 		(void)subtree_explain(err, r);
 	}
-	progress_expect(progress, (uint64_t)named.st_size);
+	progress_expect(progress, (uint64_t)named_st.st_size);
 	for (size_t i = 0; i < other_count; i++) {
-		bool exists = r == 0 && subtree_stat(v->volume_tree, others[i], &other) == 0;
+		bool exists = r == 0 && subtree_stat(v->volume_tree, others[i], &other_st) == 0;
 
 		/* The listing includes the named volume, which is in v->paths already. */
-		if (exists && other.st_ino == named.st_ino) {
+		if (exists && other_st.st_ino == named_st.st_ino) {
 			mem_free(others[i]);
 			continue;
 		}
 		v->paths[v->count++] = others[i];
-		progress_expect(progress, exists ? (uint64_t)other.st_size : 0);
+		progress_expect(progress, exists ? (uint64_t)other_st.st_size : 0);
 	}
 	mem_free(others);
 	/* Read the packets. The first valid one sets v->has_id. */

@@ -192,6 +192,7 @@ static uint64_t choose_slice_size(const struct protect *p)
 	/* All sizes are rounded up to a multiple of `unit`. */
 	uint64_t size = (p->bytes / BLOCKS + unit) / unit * unit;
 
+	/* Halve the size while the padded slices exceed the data by more than an eighth. */
 	while (size > unit && count_slices(p->set, size) * size > p->bytes + p->bytes / 8) {
 		uint64_t half = (size / 2 + unit - 1) / unit * unit;
 
@@ -268,39 +269,41 @@ static size_t recovery_count(const struct protect *p)
 }
 
 /* Hash the collected files, and write the set's index file and volumes. Log any error. */
-static enum exit_code write_set(struct protect *p, const char *stem)
+static enum exit_code write_set(struct protect *protect, const char *stem)
 {
 	/* Each file is read twice: once for its MD5, and once slice by slice. */
-	struct progress progress = { .bytes_total = 2 * p->bytes };
-	struct protect_write write_config = { .set = p->set,
-					      .tree = &p->tree,
-					      .stats = p->stats,
+	struct progress progress = { .bytes_total = 2 * protect->bytes };
+	struct protect_write write_config = { .set = protect->set,
+					      .tree = &protect->tree,
+					      .stats = protect->stats,
 					      .stem = stem,
 					      .is_undone_by_signal = true,
-					      .jobs = p->config->jobs,
+					      .jobs = protect->config->jobs,
 					      .progress = &progress,
-					      .json = p->config->is_json ? p->out : NULL,
+					      .json = protect->config->is_json ? protect->out
+									       : NULL,
 					      .confirm = confirm,
-					      .context = p };
+					      .context = protect };
 	enum exit_code code = EXIT_IO;
 	struct err err;
 	int r;
 
-	p->paths = mem_zalloc(p->set->file_count, sizeof(*p->paths));
-	make_paths(p);
-	progress_start(&progress, (enum progress_mode)p->config->progress);
+	protect->paths = mem_zalloc(protect->set->file_count, sizeof(*protect->paths));
+	make_paths(protect);
+	progress_start(&progress, (enum progress_mode)protect->config->progress);
 	/* The set's IDs depend on the hashes of the files' first 16 KiB, so those come first. */
-	if (protect_hash_first(p->set, &p->tree, p->paths, p->config->jobs, &progress)) {
-		par2_seal(p->set);
-		make_paths(p); /* sealing has reordered the files */
-		p->hash =
-			protect_hash_begin(p->set, &p->tree, p->paths, p->config->jobs, &progress);
-		write_config.paths = p->paths;
-		write_config.recovery_count = recovery_count(p);
+	if (protect_hash_first(protect->set, &protect->tree, protect->paths, protect->config->jobs,
+			       &progress)) {
+		par2_seal(protect->set);
+		make_paths(protect); /* sealing has reordered the files */
+		protect->hash = protect_hash_begin(protect->set, &protect->tree, protect->paths,
+						   protect->config->jobs, &progress);
+		write_config.paths = protect->paths;
+		write_config.recovery_count = recovery_count(protect);
 		r = protect_write(&write_config, &err);
 		/* If the write failed before `confirm` waited for the hashes, cancel them. */
-		if (p->hash != NULL)
-			(void)protect_hash_end(p->hash, false);
+		if (protect->hash != NULL)
+			(void)protect_hash_end(protect->hash, false);
 		if (r < 0)
 			log_error_cause(&err, "cannot write %s.par2", stem);
 		code = r < 0 ? exit_not_written(r) : EXIT_YES;
@@ -327,12 +330,9 @@ static enum exit_code check_names_unused(const char *stem)
 		mem_free(existing[i]);
 	mem_free(existing);
 	/*
-	 * A failure of the listing is not reported in three cases:
-	 *
-	 * - A volume was found anyway.
-	 * - The error shows that the directory is absent, so no volume is hidden (it is not
-	 *   "unknown").
-	 * - The error is EACCES. Creating the set then fails with a more precise reason.
+	 * Ignore a failure of the listing if a volume was found anyway, or if the directory is
+	 * known to be absent. Also ignore EACCES, because creating the set then fails with a more
+	 * precise reason.
 	 */
 	if (count > 0 || !subtree_is_unknown(list_error) || list_error == -EACCES)
 		return count > 0 ? EXIT_NO : EXIT_YES;
@@ -363,23 +363,23 @@ static enum exit_code protect_operands(struct protect *p, struct opt_operands op
  * Return the output path without ".par2", made absolute if -C is used. The caller frees it. Return
  * NULL, after logging, if -o is required but missing, or the path has no absolute form.
  */
-static char *choose_stem(const struct protect_config *c, struct opt_operands operands)
+static char *choose_stem(const struct protect_config *config, struct opt_operands operands)
 {
-	const char *output = c->output != NULL ? c->output : operands.items[0];
+	const char *output = config->output != NULL ? config->output : operands.items[0];
 	struct span name = span_str(output);
-	char *named, *stem, *absolute;
+	char *trimmed, *stem, *absolute;
 
-	if (c->output == NULL && operands.count > 1) {
+	if (config->output == NULL && operands.count > 1) {
 		log_error("-o FILE is required with more than one operand");
 		return NULL;
 	}
 	while (name.len > 1 && name.data[name.len - 1] == '/')
 		name.len--;
-	named = mem_copy(name.data, name.len);
+	trimmed = mem_copy(name.data, name.len);
 	/* Strip ".par2" and a volume number from -o, but use an operand's name as it is. */
-	stem = c->output != NULL ? volumes_stem(named) : mem_copy(named, name.len);
-	mem_free(named);
-	if (c->directory == NULL)
+	stem = config->output != NULL ? volumes_stem(trimmed) : mem_copy(trimmed, name.len);
+	mem_free(trimmed);
+	if (config->directory == NULL)
 		return stem;
 	absolute = sidecars_path(stem, ""); /* with no suffix, this makes it absolute */
 	mem_free(stem);
@@ -410,31 +410,31 @@ static bool open_base(struct protect *p, const char *directory)
 enum exit_code par2_create(const struct protect_config *config, struct opt_operands operands,
 			   struct out *out)
 {
-	struct protect p = { .config = config, .out = out, .code = EXIT_YES };
-	char *stem = choose_stem(p.config, operands);
+	struct protect protect = { .config = config, .out = out, .code = EXIT_YES };
+	char *stem = choose_stem(protect.config, operands);
 	char *output_directory = stem == NULL ? NULL : path_dir(stem);
 	struct chdir_scope working_directory = { .left = -1 };
 	enum exit_code code = EXIT_USAGE;
 
-	p.set = par2_new();
-	map_init(&p.names, 0);
+	protect.set = par2_new();
+	map_init(&protect.names, 0);
 	if (stem != NULL)
 		code = check_names_unused(stem);
 	if (code == EXIT_YES) {
 		code = EXIT_NO_INPUT;
 		/* The base directory is that of -C, which is entered here, or else the output's. */
-		if (chdir_enter(&working_directory, p.config->directory, &subtree_named) &&
-		    open_base(&p, p.config->directory != NULL ? "." : output_directory))
-			code = protect_operands(&p, operands, stem);
+		if (chdir_enter(&working_directory, protect.config->directory, &subtree_named) &&
+		    open_base(&protect, protect.config->directory != NULL ? "." : output_directory))
+			code = protect_operands(&protect, operands, stem);
 		chdir_leave(&working_directory);
 	}
-	for (size_t f = 0; p.paths != NULL && f < p.set->file_count; f++)
-		mem_free(p.paths[f]);
-	mem_free(p.paths);
-	mem_free(p.stats);
-	subtree_release(&p.tree);
-	map_release(&p.names);
-	par2_free(p.set);
+	for (size_t f = 0; protect.paths != NULL && f < protect.set->file_count; f++)
+		mem_free(protect.paths[f]);
+	mem_free(protect.paths);
+	mem_free(protect.stats);
+	subtree_release(&protect.tree);
+	map_release(&protect.names);
+	par2_free(protect.set);
 	mem_free(output_directory);
 	mem_free(stem);
 	return code;

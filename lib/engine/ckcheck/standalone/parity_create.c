@@ -76,7 +76,7 @@ static enum exit_code check_name(const struct parity_context *parity, const char
 }
 
 /* Reject a second name for the same file: one damaged block would count as two lost blocks. */
-static enum exit_code reject_duplicates(const char *path, const char *other)
+static enum exit_code reject_second_name(const char *path, const char *other)
 {
 	log_error("cannot use %s: same file as %s", path, other);
 	return EXIT_USAGE;
@@ -107,10 +107,11 @@ static enum exit_code add_operands(struct parity_context *parity, struct opt_ope
 		}
 		/* The modes of the inputs limit those of the parity files. */
 		file_access_make_plain(&parity->tree, path, &parity->stats[i]);
+		/* Refuse a file that an earlier operand names too, perhaps through a hard link. */
 		for (size_t j = 0; j < i; j++)
 			if (parity->stats[j].st_dev == parity->stats[i].st_dev &&
 			    parity->stats[j].st_ino == parity->stats[i].st_ino)
-				return reject_duplicates(path, operands.items[j]);
+				return reject_second_name(path, operands.items[j]);
 		if ((uint64_t)parity->stats[i].st_size > largest)
 			largest = (uint64_t)parity->stats[i].st_size;
 	}
@@ -289,7 +290,7 @@ static int write_outputs(struct parity_context *parity, struct err *err)
 	parity->offset = parity_offset(table.size);
 	for (size_t i = 0; i < parity->set->parity_count && r == 0; i++)
 		r = open_output(parity, i, err);
-	if (r == 0) {
+	if (r == 0) { /* compute and write the parity, and check that no input has changed */
 		r = encode_run(&job);
 		r = r < 0 ? err_set_errno(err, r) : check_unchanged(parity, err);
 	}
