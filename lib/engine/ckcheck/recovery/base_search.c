@@ -121,16 +121,16 @@ static size_t find_first(const struct search *s, const struct recovery_member *m
  * digest, and with a path that ends in the member's name, suggests the start of that path.
  */
 static void try_member(struct search *s, const struct recovery_set *set,
-		       const struct recovery_member *m, struct proposal *best)
+		       const struct recovery_member *member, struct proposal *best)
 {
-	size_t first = find_first(s, m);
+	size_t first = find_first(s, member);
 	unsigned tried_max = best->tried_count + PROPOSALS_PER_MEMBER;
-	struct span name = span_str(m->name);
+	struct span name = span_str(member->name);
 
 	/* Visit the files that have the member's digest and file name, which are adjacent. */
 	for (size_t i = first;
 	     i < s->count && i < first + MATCHES_MAX && best->tried_count < tried_max &&
-	     compare_keys(s->files[i], recovery_digest_of(m), m->name) == 0;
+	     compare_keys(s->files[i], recovery_digest_of(member), member->name) == 0;
 	     i++) {
 		struct span base = path_strip_dot(s->files[i]->name);
 
@@ -140,14 +140,14 @@ static void try_member(struct search *s, const struct recovery_set *set,
 			continue;
 		base.len -= name.len;
 		if (!member_packet_is_base(base))
-			continue;
+			continue; /* it is too long, or ends in the middle of a component */
 		if (best->match_count > 0 && span_equal(base, best->base))
 			continue; /* it is the best base already */
 		try_base(s, set, base, best);
 	}
 }
 
-/* Move the set to the base at which most of its members are live, if there is one. */
+/* Give the set the base directory under which the manifest lists most of its members, if any. */
 static void search_set(struct search *s, struct recovery_set *set)
 {
 	struct proposal best = { .match_count = 0 };

@@ -171,6 +171,7 @@ int damaged_copy_write(int from, int to, uint64_t size)
 	return r;
 }
 
+/* Copy the file `name` to `to`, and sync it. Return -EAGAIN if it no longer matches `seen`. */
 static int copy_contents(const struct subtree *tree, const char *name, const struct stat *seen,
 			 int to)
 {

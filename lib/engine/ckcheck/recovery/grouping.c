@@ -172,10 +172,10 @@ static bool is_full_set(struct group_item *item)
  * Group the items of a finished directory, which are on the stack from index `start` on, or leave
  * them there for the parent directory. is_top says that there is no parent.
  */
-static void settle(struct grouping *g, size_t start, size_t directory_size, bool is_top)
+static void group_directory(struct grouping *g, size_t start, size_t directory_size, bool is_top)
 {
 	struct group_item **items = g->pending + start, *neighbor = NULL;
-	size_t total = g->pending_count - start, count = 0;
+	size_t total = g->pending_count - start, ungrouped_count = 0;
 
 	/*
 	 * Sets that are large enough leave the stack. Remember one as a neighbor for the remaining
@@ -184,39 +184,45 @@ static void settle(struct grouping *g, size_t start, size_t directory_size, bool
 	for (size_t i = 0; i < total; i++) {
 		struct group_item *item = items[i];
 
-		/* Keep the files and the undersized sets, and count them in `count`. */
+		/* Move the files and the undersized sets to the front. */
 		if (!is_full_set(item))
-			items[count++] = item;
+			items[ungrouped_count++] = item;
 		else if (neighbor == NULL || strcmp(item->name, items[total - 1]->name) < 0)
 			neighbor = item;
 	}
 	g->pending_count = start; /* pop the items off the stack */
-	if (count == 0)
+	if (ungrouped_count == 0)
 		return; /* nothing is left to group */
-	if (!is_small(load_of(items, count))) {
-		form_groups(g, items, count, directory_size);
+	if (!is_small(load_of(items, ungrouped_count))) {
+		form_groups(g, items, ungrouped_count, directory_size);
 	} else if (neighbor != NULL) {
-		items[count++] = neighbor; /* too few for a group, so they join that set */
-		form_group(g, items, count);
+		items[ungrouped_count++] =
+			neighbor; /* too few for a group, so they join that set */
+		form_group(g, items, ungrouped_count);
 	} else if (is_top) {
-		form_group(g, items, count); /* the one undersized group */
+		form_group(g, items, ungrouped_count); /* the one undersized group */
 	} else {
-		g->pending_count = start + count; /* leave them for the parent directory */
+		g->pending_count =
+			start + ungrouped_count; /* leave them for the parent directory */
 	}
 }
 
-/* Settle the directories of `last` that are longer than `kept_size`, innermost first. */
-static void leave_directories(struct grouping *g, const struct group_item *last, size_t kept_size)
+/*
+ * Call group_directory for each directory in the name of `last`, innermost first, except for those
+ * within the first `kept_size` bytes of that name.
+ */
+static void finish_directories(struct grouping *g, const struct group_item *last, size_t kept_size)
 {
 	for (size_t size = last->directory_size; size > kept_size; size--) {
 		size_t start = g->pending_count;
 
 		if (last->name[size - 1] != '/')
 			continue;
+		/* Find the items on top of the stack that are in or below this directory. */
 		while (start > 0 && g->pending[start - 1]->directory_size >= size &&
 		       memcmp(g->pending[start - 1]->name, last->name, size) == 0)
 			start--;
-		settle(g, start, size, false);
+		group_directory(g, start, size, false);
 	}
 }
 
@@ -239,14 +245,14 @@ void grouping_assign(struct group_item *items, size_t count)
 		else
 			g.pending[g.pending_count++] = item;
 		if (i + 1 < count && compare_anchors(item, item + 1) == 0) {
-			/* Settle the directories that the next item is not in. */
-			leave_directories(
+			/* Finish the directories that the next item is not in. */
+			finish_directories(
 				&g, item,
 				common_directory(item->name, item[1].name, item[1].directory_size));
 		} else {
-			/* This is the last item of its anchor, so settle all, up to the top. */
-			leave_directories(&g, item, item->anchor_size);
-			settle(&g, 0, item->anchor_size, true);
+			/* This is the last item of its anchor, so finish all, up to the top. */
+			finish_directories(&g, item, item->anchor_size);
+			group_directory(&g, 0, item->anchor_size, true);
 		}
 	}
 	if (count > 0)

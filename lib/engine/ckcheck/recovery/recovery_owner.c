@@ -54,30 +54,31 @@ static bool may_take_over(const struct recovery *r, const char *owner)
 	if (is_next_to_manifest(r))
 		return true;
 	error = subtree_stat(&subtree_own, owner, &st);
-	if (error == 0)
+	if (error == 0) /* the owner exists, so it must be this manifest under another path */
 		return sidecars_are_same(owner, r->lines->path);
+	/* The owner must be known to be gone, and this manifest must list most of its files. */
 	return !subtree_is_unknown(error) && are_most_members_live(r);
 }
 
 enum exit_code recovery_owner_claim(const struct recovery *r, bool is_dry_run)
 {
-	char *path = path_join(span_str(r->directory), SPAN_LITERAL(RECOVERY_OWNER_FILE));
+	char *owner_file = path_join(span_str(r->directory), SPAN_LITERAL(RECOVERY_OWNER_FILE));
 	struct buf text = BUF_INIT(LIMIT_RECORD_BYTES);
 	enum exit_code code = EXIT_YES;
-	const int error = set_files_read(path, &text);
+	const int read_error = set_files_read(owner_file, &text);
 	char *owner;
 
-	if (error < 0)
+	if (read_error < 0)
 		buf_reset(&text);
 	/* The owner is the path in the file, without its newline, or "" if none is recorded. */
 	owner = text.size == 0 ? mem_copy("", 0) : mem_copy(text.data, text.size - 1);
 	/* Reuse the buffer for the new contents. */
 	buf_reset(&text);
 	buf_addf(&text, "%s\n", r->lines->path);
-	if (subtree_is_unknown(error) && !is_next_to_manifest(r)) {
+	if (subtree_is_unknown(read_error) && !is_next_to_manifest(r)) {
 		/* The owner file is unreadable, and the location does not settle the matter. */
-		subtree_log_error(path, error);
-		code = exit_from_errno(error);
+		subtree_log_error(owner_file, read_error);
+		code = exit_from_errno(read_error);
 	} else if (strcmp(owner, r->lines->path) != 0 && !may_take_over(r, owner)) {
 		log_error_hint(LOG_TEXT("cannot write to %s: it holds the recovery data of %s",
 					r->directory,
@@ -97,6 +98,6 @@ enum exit_code recovery_owner_claim(const struct recovery *r, bool is_dry_run)
 	}
 	mem_free(owner);
 	buf_release(&text);
-	mem_free(path);
+	mem_free(owner_file);
 	return code;
 }

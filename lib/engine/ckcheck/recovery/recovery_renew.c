@@ -153,11 +153,11 @@ static enum exit_code write_index(const struct recovery *r)
 
 /* Write the set of one group. Return 0, or a negative errno after logging. */
 static int write_group(struct renewal *renewal, struct set_writer *writer,
-		       const struct renew_group *g)
+		       const struct renew_group *group)
 {
-	const uint32_t *lines = renewal->plan.lines + g->first;
+	const uint32_t *lines = renewal->plan.lines + group->first;
 	struct err err;
-	int r = set_write(writer, lines, g->count, g->redundancy, &err);
+	int r = set_write(writer, lines, group->count, group->redundancy, &err);
 
 	if (r > 0) /* a set was written; 0 means that no file was left for it */
 		release_old_sets(renewal);
@@ -168,7 +168,7 @@ static int write_group(struct renewal *renewal, struct set_writer *writer,
 			       "the old sets are kept; free some space and run the command again");
 	log_error_cause(&err, "cannot write the recovery set for %s%s in %s",
 			renewal->r->lines->items[lines[0]].name,
-			g->count > 1 ? " and its neighbors" : "", renewal->r->directory);
+			group->count > 1 ? " and its neighbors" : "", renewal->r->directory);
 	renewal->code = exit_worse(renewal->code, exit_not_written(r));
 	return r;
 }

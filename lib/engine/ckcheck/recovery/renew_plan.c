@@ -226,17 +226,19 @@ static void plan_damaged_sets(struct planner *p)
 {
 	const struct recovery *r = p->r;
 
+	/* Keep the undamaged sets, and those whose list of members is unreadable. */
 	for (size_t s = 0; s < r->set_count; s++) {
 		const struct recovery_set *set = &r->sets[s];
 
 		if (set->is_removed || (set->is_damaged && set->member_count > 0))
-			continue; /* a set whose list of members is unreadable is kept */
-		/* A set that has lost a member may have no redundancy left, so it covers none. */
+			continue;
+		/* A set that has lost a member may lack redundancy, so its files stay uncovered. */
 		if (are_all_members_intact(r, set))
 			keep_set(p, s, true);
 		else
 			p->plan->is_kept[s] = true;
 	}
+	/* Plan a group for each of the other sets. */
 	for (size_t s = 0; s < r->set_count; s++) {
 		const struct recovery_set *set = &r->sets[s];
 		size_t first_line = p->plan->line_count;

@@ -44,22 +44,23 @@ static bool is_same_file(const struct manifest_edit_line *a, const struct manife
  */
 void set_links_find_leaders(struct recovery *r)
 {
-	const size_t size = 2 * r->line_count;
-	uint32_t *slots = mem_zalloc(size, sizeof(*slots)); /* 1 + a line's index, or 0 if free */
+	const size_t slot_count = 2 * r->line_count;
+	uint32_t *slots =
+		mem_zalloc(slot_count, sizeof(*slots)); /* 1 + a line's index, or 0 if free */
 
 	for (uint32_t i = 0; i < r->line_count; i++) {
-		const struct manifest_edit_line *l = &r->lines->items[i];
-		size_t at;
+		const struct manifest_edit_line *line = &r->lines->items[i];
+		size_t slot;
 
 		r->leaders[i] = i;
-		if (!set_links_is_file(r, i) || stamp_is_none(&l->stamp))
+		if (!set_links_is_file(r, i) || stamp_is_none(&line->stamp))
 			continue; /* it has no recorded inode to compare */
-		at = xxh3(l->digest, l->stamp.inode) % size;
-		while (slots[at] != 0 && !is_same_file(l, &r->lines->items[slots[at] - 1]))
-			at = (at + 1) % size;
-		if (slots[at] == 0)
-			slots[at] = i + 1; /* the first name of this file */
-		r->leaders[i] = slots[at] - 1;
+		slot = xxh3(line->digest, line->stamp.inode) % slot_count;
+		while (slots[slot] != 0 && !is_same_file(line, &r->lines->items[slots[slot] - 1]))
+			slot = (slot + 1) % slot_count;
+		if (slots[slot] == 0)
+			slots[slot] = i + 1; /* the first name of this file */
+		r->leaders[i] = slots[slot] - 1;
 	}
 	mem_free(slots);
 }
@@ -143,8 +144,8 @@ static bool is_leading_file(const struct recovery *r, size_t line)
 	return r->leaders[line] == line && set_links_is_file(r, line);
 }
 
-/* Number the distinct digests of the files without a set, and of the dead members. */
-static void number_digests(const struct recovery *r, struct map *digests)
+/* Give consecutive numbers to the digests of the files without a set, and of the dead members. */
+static void index_wanted_digests(const struct recovery *r, struct map *digests)
 {
 	for (size_t i = 0; i < r->line_count && r->set_count > 0; i++)
 		if (is_leading_file(r, i) && r->first_links[i] == 0)
@@ -171,11 +172,11 @@ static int compare_ages(const void *left, const void *right)
 
 /*
  * For each digest in `digests`, append the members that have it to that digest's element of
- * `offers`, at most one per set. Consider only live members if is_live is set, and else only dead
- * ones. An offer may fill up, so start with the newest sets, which have lost the fewest files.
+ * `offers`, at most one per set. Consider only live members if wants_live is set, and else only
+ * dead ones. An offer may fill up, so start with the newest sets, which have lost the fewest files.
  */
 static void collect_offers(const struct recovery *r, const struct map *digests,
-			   struct offer *offers, bool is_live)
+			   struct offer *offers, bool wants_live)
 {
 	const struct recovery_set **sets = mem_zalloc(r->set_count, sizeof(struct recovery_set *));
 
@@ -183,21 +184,22 @@ static void collect_offers(const struct recovery *r, const struct map *digests,
 		sets[n] = &r->sets[n];
 	qsort(sets, r->set_count, sizeof(struct recovery_set *), compare_ages);
 	for (size_t n = 0; n < r->set_count; n++) {
-		const uint32_t s = (uint32_t)(sets[n] - r->sets);
+		const uint32_t set_index = (uint32_t)(sets[n] - r->sets);
 
-		for (uint32_t i = 0; i < r->sets[s].member_count; i++) {
-			const struct recovery_member *m = &r->sets[s].members[i];
-			const bool is_member_live = m->line != RECOVERY_NO_LINE;
-			const uint64_t *at = is_member_live == is_live
-						     ? map_find(digests, recovery_digest_of(m))
-						     : NULL;
-			struct offer *offer = at == NULL ? NULL : &offers[*at];
+		for (uint32_t i = 0; i < r->sets[set_index].member_count; i++) {
+			const struct recovery_member *member = &r->sets[set_index].members[i];
+			const bool is_member_live = member->line != RECOVERY_NO_LINE;
+			const uint64_t *offer_index =
+				is_member_live == wants_live
+					? map_find(digests, recovery_digest_of(member))
+					: NULL;
+			struct offer *offer = offer_index == NULL ? NULL : &offers[*offer_index];
 
 			if (offer == NULL || offer->count == OFFER_SETS_MAX)
 				continue;
-			if (offer->count > 0 && offer->sets[offer->count - 1] == s)
+			if (offer->count > 0 && offer->sets[offer->count - 1] == set_index)
 				continue; /* this set has offered a member already */
-			offer->sets[offer->count] = s;
+			offer->sets[offer->count] = set_index;
 			offer->members[offer->count++] = (uint16_t)i;
 		}
 	}
@@ -205,9 +207,9 @@ static void collect_offers(const struct recovery *r, const struct map *digests,
 }
 
 /*
- * Link a file to the sets of the offered members that can stand in for it. A file that is live in a
- * set takes the dead members too: after a move, its own set may be an old one with no redundancy
- * left, and the better set must not be removed before the file has a new one.
+ * Link the file at `line` to the set of each offered member that can stand in for it. A file that
+ * is live in a set is linked only to dead members: after a move, its own set may be an old one with
+ * no redundancy left, and the better set must stay until the file has a new one.
  */
 static void accept_offer(struct recovery *r, size_t line, const struct offer *offer)
 {
@@ -232,7 +234,7 @@ void set_links_add_stand_ins(struct recovery *r)
 	struct map digests; /* digest -> index into offers */
 
 	map_init(&digests, 0);
-	number_digests(r, &digests);
+	index_wanted_digests(r, &digests);
 	if (digests.count == 0)
 		return;
 	offers = mem_zalloc(digests.count, sizeof(*offers));
@@ -240,12 +242,12 @@ void set_links_add_stand_ins(struct recovery *r)
 	collect_offers(r, &digests, offers, false);
 	collect_offers(r, &digests, offers, true);
 	for (size_t i = 0; i < r->line_count; i++) {
-		const uint64_t *at = is_leading_file(r, i)
-					     ? map_find(&digests, r->lines->items[i].digest)
-					     : NULL;
+		const uint64_t *offer_index =
+			is_leading_file(r, i) ? map_find(&digests, r->lines->items[i].digest)
+					      : NULL;
 
-		if (at != NULL)
-			accept_offer(r, i, &offers[*at]);
+		if (offer_index != NULL)
+			accept_offer(r, i, &offers[*offer_index]);
 	}
 	mem_free(offers);
 	map_release(&digests);

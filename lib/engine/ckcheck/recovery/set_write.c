@@ -136,22 +136,23 @@ static void on_hashed(void *context, void *arg)
 {
 	struct set_writer *w = context;
 	struct input_job *job = arg;
-	struct input *in = job->input;
-	struct wire crc = wire_reader(span_of(job->hash.digests[DIGEST_CRC32], sizeof(in->crc)));
-	const int r = subtree_stat_regular(job->hash.tree, in->path, &in->st);
+	struct input *input = job->input;
+	struct wire crc_bytes =
+		wire_reader(span_of(job->hash.digests[DIGEST_CRC32], sizeof(input->crc)));
+	const int r = subtree_stat_regular(job->hash.tree, input->path, &input->st);
 
 	if (r < 0 && job->hash.verdict == HASH_DONE)
 		line_verdict_fail_job(&job->hash, r); /* it was read, but cannot be looked up now */
 	if (job->hash.verdict == HASH_DONE && matches(w, job)) {
-		memcpy(&in->md5, job->hash.digests[DIGEST_MD5], sizeof(in->md5));
-		in->crc = wire_u32(&crc);
-		in->size = job->hash.size;
-		in->is_verified = true;
+		memcpy(&input->md5, job->hash.digests[DIGEST_MD5], sizeof(input->md5));
+		input->crc = wire_u32(&crc_bytes);
+		input->size = job->hash.size;
+		input->is_verified = true;
 		return;
 	}
 	record_failure(w->r->lines, job);
-	if (line_verdict_is_failure(in->line->condition))
-		w->damaged[w->damaged_count++] = in->line;
+	if (line_verdict_is_failure(input->line->condition))
+		w->damaged[w->damaged_count++] = input->line;
 }
 
 /* Hash the inputs that are believed to be intact and have not been verified yet. */
@@ -233,25 +234,25 @@ static struct set_geometry choose_geometry(const struct set_writer *w, uint32_t 
 }
 
 /* Add the input with this index to the PAR2 set, with the MD5 of its first 16 KiB (md5_first). */
-static int add_file(struct draft *d, size_t index, struct err *err)
+static int add_file(struct draft *draft, size_t index, struct err *err)
 {
-	const struct input *in = &d->w->inputs[index];
-	struct span name = span_str(in->path + d->head.base.len);
-	struct slice_reader reader = SLICE_READER_INIT(&d->w->r->lines->tree, NULL);
-	struct par2_file *file = par2_add_file(d->set);
+	const struct input *input = &draft->w->inputs[index];
+	struct span name = span_str(input->path + draft->head.base.len);
+	struct slice_reader reader = SLICE_READER_INIT(&draft->w->r->lines->tree, NULL);
+	struct par2_file *file = par2_add_file(draft->set);
 	char prefix[PAR2_FIRST_BYTES];
 	int r;
 
 	file->name = mem_copy(name.data, name.len);
-	file->size = in->size;
-	file->md5 = file->md5_first = in->md5;
-	(void)map_add(&d->places, name, index); /* the names are distinct */
-	if (in->size <= sizeof(prefix))
+	file->size = input->size;
+	file->md5 = file->md5_first = input->md5;
+	(void)map_add(&draft->places, name, index); /* the names are distinct */
+	if (input->size <= sizeof(prefix))
 		return 0; /* the prefix is the whole file */
-	r = slice_read(&reader, in->path, 0, in->size, prefix, sizeof(prefix));
+	r = slice_read(&reader, input->path, 0, input->size, prefix, sizeof(prefix));
 	slice_reader_release(&reader);
 	if (r < 0)
-		return err_wrap(err, err_set_errno(err, r), "%s", in->path);
+		return err_wrap(err, err_set_errno(err, r), "%s", input->path);
 	file->md5_first = md5(span_of(prefix, sizeof(prefix)));
 	return 0;
 }
@@ -314,30 +315,30 @@ static int build_member_packet(const struct draft *d, struct buf *packet)
 /*
  * Encode the draft, and write its index file and its single volume, each led by the member packet.
  */
-static int write_files(struct draft *d, const char *stem, struct err *err)
+static int write_files(struct draft *draft, const char *stem, struct err *err)
 {
-	const struct set_writer *w = d->w;
+	const struct set_writer *w = draft->w;
 	char **paths = mem_zalloc(w->count, sizeof(*paths));
 	struct stat *stats = mem_zalloc(w->count, sizeof(*stats));
 	struct buf packet = BUF_INIT(LIMIT_MEMBER_PACKET_BYTES);
-	int r = build_member_packet(d, &packet);
-	const struct protect_write config = { .set = d->set,
+	int r = build_member_packet(draft, &packet);
+	const struct protect_write config = { .set = draft->set,
 					      .paths = paths,
 					      .tree = &w->r->lines->tree,
 					      .stats = stats,
 					      .stem = stem,
-					      .recovery_count = d->head.recovery_count,
+					      .recovery_count = draft->head.recovery_count,
 					      .has_one_volume = true,
 					      .is_private = true,
 					      .first_packet = buf_span(&packet),
 					      .jobs = w->options->jobs,
 					      .progress = hash_pool_progress(w->pool),
 					      .confirm = confirm,
-					      .context = d };
+					      .context = draft };
 
 	/* protect_write needs these in the order of the PAR2 files, not that of the inputs. */
 	for (size_t f = 0; f < w->count; f++) {
-		const struct input *in = input_of(d, &d->set->files[f]);
+		const struct input *in = input_of(draft, &draft->set->files[f]);
 
 		paths[f] = mem_copy(in->path, strlen(in->path));
 		memcpy(&stats[f], &in->st, sizeof(stats[f]));
@@ -398,34 +399,35 @@ static void add_to_inventory(struct set_writer *w, const struct draft *d, const 
 static int encode_inputs(struct set_writer *w, uint32_t redundancy, struct err *err)
 {
 	struct set_geometry geometry = choose_geometry(w, redundancy);
-	struct draft d = { .w = w, .set = par2_new() };
-	char id[RECOVERY_NAME_LENGTH / 2], *stem;
+	struct draft draft = { .w = w, .set = par2_new() };
+	char random_id[RECOVERY_NAME_LENGTH / 2], *stem;
 	int r = 0;
 
-	d.head = (struct member_packet_head){ .block_size = geometry.block_size,
-					      .recovery_count = geometry.recovery_count,
-					      .redundancy = redundancy,
-					      .member_count = w->count,
-					      .base = grouping_base(w->inputs[0].path,
-								    w->inputs[w->count - 1].path) };
-	map_init(&d.places, 0);
-	random_fill(id, sizeof(id));
-	hex_encode(span_of(id, sizeof(id)), d.name);
-	stem = path_join(span_str(w->r->directory), span_of(d.name, sizeof(d.name)));
+	draft.head =
+		(struct member_packet_head){ .block_size = geometry.block_size,
+					     .recovery_count = geometry.recovery_count,
+					     .redundancy = redundancy,
+					     .member_count = w->count,
+					     .base = grouping_base(w->inputs[0].path,
+								   w->inputs[w->count - 1].path) };
+	map_init(&draft.places, 0);
+	random_fill(random_id, sizeof(random_id));
+	hex_encode(span_of(random_id, sizeof(random_id)), draft.name);
+	stem = path_join(span_str(w->r->directory), span_of(draft.name, sizeof(draft.name)));
 	if (geometry.block_size > LIMIT_PAR2_SLICE_BYTES)
 		r = err_set(err, -EFBIG, "too large for a PAR2 set");
 	for (size_t i = 0; i < w->count && r == 0; i++)
-		r = add_file(&d, i, err);
+		r = add_file(&draft, i, err);
 	if (r == 0) {
-		par2_split(d.set, geometry.block_size);
-		par2_seal(d.set);
-		r = write_files(&d, stem, err);
+		par2_split(draft.set, geometry.block_size);
+		par2_seal(draft.set);
+		r = write_files(&draft, stem, err);
 	}
 	if (r == 0)
-		add_to_inventory(w, &d, stem);
+		add_to_inventory(w, &draft, stem);
 	mem_free(stem);
-	map_release(&d.places);
-	par2_free(d.set);
+	map_release(&draft.places);
+	par2_free(draft.set);
 	return r;
 }
 

@@ -97,6 +97,7 @@ static enum listing look_up(struct alias_search *s, struct span component)
 		list_directory(s, directory);
 	if (map_find(&s->entries, span_of(directory.data, directory.len + component.len)) != NULL)
 		return LISTING_HAS_ENTRY;
+	/* The directory's own key says whether its listing is complete. */
 	return *map_find(&s->entries, directory) ? LISTING_LACKS_ENTRY : LISTING_FAILED;
 }
 
@@ -143,7 +144,7 @@ static void read_stamp(struct alias_search *s, struct listed_name *item)
  * file. That matters only if they are listed with different contents, so set `other` in each member
  * to the name of one that differs from it.
  */
-static void pair_up(struct aliases *a, bool by_file_name)
+static void find_possible_aliases(struct aliases *a, bool by_file_name)
 {
 	struct alias_group *groups = mem_zalloc(a->count, sizeof(*groups)); /* by first member */
 	size_t *first_index = mem_zalloc(a->count, sizeof(*first_index));
@@ -232,8 +233,9 @@ void aliases_search(struct aliases *a, const struct subtree *tree, const char *b
 	if (has_respelled) {
 		for (size_t i = 0; i < a->count; i++)
 			read_stamp(&s, &a->items[i]);
-		pair_up(a, false); /* for respelled file names */
-		pair_up(a, true); /* for respelled directories, with equal file names */
+		find_possible_aliases(a, false); /* for respelled file names */
+		find_possible_aliases(a,
+				      true); /* for respelled directories, with equal file names */
 	}
 	buf_release(&s.path);
 	mem_free(prefix);

@@ -95,6 +95,7 @@ int directory_batch_sync_path(struct directory_batch *b, int dir_fd)
 	int fd = fd_open_at(dir_fd, ".", O_RDONLY | O_DIRECTORY, 0);
 	int r = fd < 0 ? fd : 0;
 
+	/* Sync each name, and ascend to the top (fd < 0) or to a directory that is durable. */
 	while (r == 0 && fd >= 0 && count < FILE_ANCESTORS_MAX) {
 		const int child_fd = fd;
 

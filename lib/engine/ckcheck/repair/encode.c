@@ -70,7 +70,7 @@ static void add_share(const struct share *s)
 	mem_free(outputs);
 }
 
-static void work(void *context, void *job, unsigned thread)
+static void run_share(void *context, void *job, unsigned thread)
 {
 	const struct share *s = job;
 	const struct batch *b = s->batch;
@@ -95,7 +95,7 @@ static void ignore(void *context, void *job)
  * each input is then read and converted only once. If there would be too few strips to occupy all
  * threads, also divide the sums into groups.
  */
-static void submit(struct thread_pool *pool, const struct gf16_sums *sums, size_t count)
+static void submit_sums(struct thread_pool *pool, const struct gf16_sums *sums, size_t count)
 {
 	/* Aim at SHARES jobs per thread. A strip is the same range of bytes in every sum. */
 	const size_t shares = SHARES * (size_t)thread_pool_size(pool);
@@ -128,7 +128,7 @@ static void submit(struct thread_pool *pool, const struct gf16_sums *sums, size_
 
 void encode_add(struct thread_pool *pool, const struct gf16_sums *sums, size_t count)
 {
-	submit(pool, sums, count);
+	submit_sums(pool, sums, count);
 	thread_pool_drain(pool);
 }
 
@@ -152,31 +152,32 @@ static void submit_batch(struct columns *c, struct batch *b)
 		*s = (struct share){ .job = c->job, .batch = b };
 		thread_pool_submit(c->pool);
 	}
-	submit(c->pool, &b->sums, c->job->sum_count);
+	submit_sums(c->pool, &b->sums, c->job->sum_count);
 }
 
 /*
- * Load bytes [at, at + size) of up to ENCODE_BATCH slices into `b`, with their Reed-Solomon
+ * Load bytes [at, at + size) of up to ENCODE_BATCH slices into `batch`, with their Reed-Solomon
  * factors. Start at *slice, and advance it. Return 0 or a negative errno.
  */
-static int load_batch(struct columns *c, struct batch *b, size_t *slice, uint64_t at, size_t size)
+static int load_batch(struct columns *columns, struct batch *batch, size_t *slice, uint64_t at,
+		      size_t size)
 {
-	const struct encode_job *job = c->job;
-	struct gf16_sums *sums = &b->sums;
+	const struct encode_job *job = columns->job;
+	struct gf16_sums *sums = &batch->sums;
 	int result = 0;
 
-	b->first = *slice;
-	b->at = at;
+	batch->first = *slice;
+	batch->at = at;
 	sums->size = size;
 	sums->input_count = 0;
 	for (; *slice < job->slice_count && sums->input_count < ENCODE_BATCH && result >= 0;
 	     ++*slice) {
 		result = job->load(job->context, *slice, at,
-				   b->buffer + sums->input_count * c->size, size);
+				   batch->buffer + sums->input_count * columns->size, size);
 		if (result <= 0)
 			continue; /* 0 omits the slice, and an error ends the loop */
-		reed_solomon_factors(c->constants[*slice], job->exponents, job->sum_count,
-				     b->factors + sums->input_count * job->sum_count);
+		reed_solomon_factors(columns->constants[*slice], job->exponents, job->sum_count,
+				     batch->factors + sums->input_count * job->sum_count);
 		sums->input_count++;
 	}
 	return result < 0 ? result : 0;
@@ -190,6 +191,7 @@ static int add_column(struct columns *c, uint64_t at, size_t size)
 	int result = 0;
 
 	memset(c->sum_buffer, 0, job->sum_count * c->size);
+	/* Alternate between the two batches: load one while the pool processes the other. */
 	for (size_t i = 0; slice < job->slice_count && result == 0; i ^= 1) {
 		result = load_batch(c, &c->batches[i], &slice, at, size);
 		if (result == 0)
@@ -255,7 +257,7 @@ int encode_run(const struct encode_job *job)
 	struct thread_pool_config config = { .threads = thread_pool_threads(job->jobs),
 					     .window = WINDOW,
 					     .job_size = sizeof(struct share),
-					     .work = work,
+					     .work = run_share,
 					     .done = ignore };
 	struct columns c = { .job = job, .size = column_size(job) };
 	int result = 0;
