@@ -73,29 +73,31 @@ static const char *files_are(size_t count)
 }
 
 /* Log whether the recovery blocks suffice to repair the set. */
-static void log_repair_advice(const struct blocks *b, const char *path,
+static void log_repair_advice(const struct blocks *blocks, const char *path,
 			      const struct failure_sample *bad)
 {
-	const struct volumes *v = b->volumes;
-	const size_t available = v->recovery_count, bad_files = (size_t)bad->count;
+	const struct volumes *volumes = blocks->volumes;
+	const size_t available = volumes->recovery_count, bad_files = (size_t)bad->count;
 
 	if (bad_files == 0 && available == 0)
 		volumes_log_no_recovery(path);
 	if (bad_files == 0)
 		return;
-	if (b->lost <= available) /* each recovery block can replace one lost block */
+	if (blocks->lost <= available) /* each recovery block can replace one lost block */
 		log_error_hint(LOG_TEXT("%s: %zu of %zu %s not OK (%zu block%s lost, %zu "
 					"recovery block%s)%s",
-					path, bad_files, v->set->file_count,
-					files_are(v->set->file_count), b->lost, num_plural(b->lost),
-					available, num_plural(available), failure_sample_text(bad)),
+					path, bad_files, volumes->set->file_count,
+					files_are(volumes->set->file_count), blocks->lost,
+					num_plural(blocks->lost), available, num_plural(available),
+					failure_sample_text(bad)),
 			       "run 'ckcheck repair' to restore them");
 	else
 		log_error("%s: %zu of %zu %s not OK (%zu block%s lost, only %zu recovery "
 			  "block%s, %zu too few for a repair)%s",
-			  path, bad_files, v->set->file_count, files_are(v->set->file_count),
-			  b->lost, num_plural(b->lost), available, num_plural(available),
-			  b->lost - available, failure_sample_text(bad));
+			  path, bad_files, volumes->set->file_count,
+			  files_are(volumes->set->file_count), blocks->lost,
+			  num_plural(blocks->lost), available, num_plural(available),
+			  blocks->lost - available, failure_sample_text(bad));
 }
 
 /*
@@ -252,7 +254,7 @@ static enum exit_code refuse_without_manifest(const struct verify_config *config
 		const char *path = operands.items[i];
 
 		if (inputs_is_directory(path))
-			continue;
+			continue; /* without -r, a directory is of no use */
 		if (config->hmac != NULL)
 			return EXIT_YES; /* nothing is parsed before it has been authenticated */
 		if (config->is_lenient)
@@ -260,7 +262,7 @@ static enum exit_code refuse_without_manifest(const struct verify_config *config
 		if (set_kind_of(&subtree_anywhere, path) != SET_NONE)
 			return EXIT_YES; /* a PAR2 or parity set */
 		if (!discover_is_unparsable(config, path, &why))
-			return EXIT_YES;
+			return EXIT_YES; /* it may be a manifest */
 	}
 	if (inputs_is_directory(first)) {
 		log_error_hint(LOG_TEXT("%s is a directory, not a manifest", first),

@@ -60,7 +60,11 @@ static void keep_first_error(const void *arg, const struct log_message *message)
 		(void)snprintf(first_error, sizeof(first_error), "%s", message->text);
 }
 
-/* The sets reveal the files' contents, so a monitoring user gets the recorded summary instead. */
+/*
+ * Load the archive's recovery sets. They reveal the files' contents, so a monitoring user may lack
+ * the permission to read them. That is no error if the state file, which has their summary, exists
+ * and --sets was not given.
+ */
 static enum exit_code load_sets(struct loaded_archive *a, const struct status_config *c,
 				struct archive_status_input *in)
 {
@@ -76,52 +80,53 @@ static enum exit_code load_sets(struct loaded_archive *a, const struct status_co
 	return exit_from_errno(r);
 }
 
-/* Read an archive's manifest, state and recovery sets, and compute its status in a->status. */
-static enum exit_code load(struct loaded_archive *a, const struct status_config *c,
+/* Read an archive's manifest, state and recovery sets, and compute archive->status from them. */
+static enum exit_code load(struct loaded_archive *archive, const struct status_config *config,
 			   struct opt_operands operands)
 {
 	const struct manifest_edit_options options = { .manifest = operands.items[0],
-						       .state = c->state,
-						       .recovery = c->recovery,
-						       .hmac = c->check.hmac,
+						       .state = config->state,
+						       .recovery = config->recovery,
+						       .hmac = config->check.hmac,
 						       .mode = EDIT_NOTHING };
-	enum exit_code code = manifest_edit_open(&a->lines, &options);
-	struct archive_status_input in = { .lines = &a->lines, .max_age_s = c->max_age_ms / 1000 };
-	struct chdir_scope visit;
+	enum exit_code code = manifest_edit_open(&archive->lines, &options);
+	struct archive_status_input input = { .lines = &archive->lines,
+					      .max_age_s = config->max_age_ms / 1000 };
+	struct chdir_scope working_directory;
 
 	/* Test the lock twice, because a job may start or end while the archive is loaded. */
-	in.is_busy = manifest_edit_is_busy(&a->lines);
+	input.is_busy = manifest_edit_is_busy(&archive->lines);
 	if (code == EXIT_YES)
-		code = manifest_edit_read(&a->lines, &c->check);
+		code = manifest_edit_read(&archive->lines, &config->check);
 	if (code == EXIT_YES)
-		code = load_sets(a, c, &in);
+		code = load_sets(archive, config, &input);
 	if (code != EXIT_YES)
 		return code;
-	if (!chdir_enter(&visit, c->check.directory, &subtree_anywhere))
+	if (!chdir_enter(&working_directory, config->check.directory, &subtree_anywhere))
 		return EXIT_NO_INPUT;
 	/*
 	 * With -C, check that the state belongs to that directory. Without it, the working
 	 * directory of a monitoring job says nothing about the tree.
 	 */
-	if (c->check.directory != NULL &&
-	    !manifest_tree_claim_state(&a->lines, /* is_forced */ false)) {
-		chdir_leave(&visit);
+	if (config->check.directory != NULL &&
+	    !manifest_tree_claim_state(&archive->lines, /* is_forced */ false)) {
+		chdir_leave(&working_directory);
 		return EXIT_USAGE;
 	}
 	/*
 	 * Allow access to relative and absolute names, so that files that no update has examined
 	 * are counted with their current sizes. If that fails, they count as empty.
 	 */
-	subtree_init(&a->lines.tree, SUBTREE_TRUSTED_LINKS);
-	(void)subtree_add(&a->lines.tree, ".", &subtree_anywhere);
-	(void)subtree_add(&a->lines.tree, "/", &subtree_anywhere);
+	subtree_init(&archive->lines.tree, SUBTREE_TRUSTED_LINKS);
+	(void)subtree_add(&archive->lines.tree, ".", &subtree_anywhere);
+	(void)subtree_add(&archive->lines.tree, "/", &subtree_anywhere);
 	/* If most files are absent, the disk is probably not mounted. */
-	if (c->check.directory != NULL)
-		in.lacks_disk = archive_status_survey(&a->lines);
-	in.is_busy |= manifest_edit_is_busy(&a->lines);
-	in.now_s = clock_wall_ms() / 1000;
-	archive_status_collect(&a->status, &in);
-	chdir_leave(&visit);
+	if (config->check.directory != NULL)
+		input.lacks_disk = archive_status_survey(&archive->lines);
+	input.is_busy |= manifest_edit_is_busy(&archive->lines);
+	input.now_s = clock_wall_ms() / 1000;
+	archive_status_collect(&archive->status, &input);
+	chdir_leave(&working_directory);
 	return EXIT_YES;
 }
 
@@ -145,34 +150,34 @@ static enum exit_code write_failure(const struct loaded_archive *a, const struct
  * Write the status in the requested format, and return the exit status. Nagios gets its own status
  * levels, and Prometheus always gets success. The other formats also log each problem.
  */
-static enum exit_code write_status(const struct loaded_archive *a, const struct status_config *c,
-				   struct out *out)
+static enum exit_code write_status(const struct loaded_archive *archive,
+				   const struct status_config *config, struct out *out)
 {
-	const struct archive_status *s = &a->status;
+	const struct archive_status *status = &archive->status;
 
-	if (c->lists_sets) {
-		status_write_sets(&a->recovery, c->format == FORMAT_JSON, out);
+	if (config->lists_sets) {
+		status_write_sets(&archive->recovery, config->format == FORMAT_JSON, out);
 		return EXIT_YES;
 	}
-	switch ((enum status_format)c->format) {
+	switch ((enum status_format)config->format) {
 	case FORMAT_PROMETHEUS:
-		status_write_metrics(s, s->level, &a->lines, out);
+		status_write_metrics(status, status->level, &archive->lines, out);
 		return EXIT_YES;
 	case FORMAT_NAGIOS:
-		status_write_nagios(s, out);
-		return (enum exit_code)s->level;
+		status_write_nagios(status, out);
+		return (enum exit_code)status->level;
 	case FORMAT_JSON:
-		status_write_json(s, out);
+		status_write_json(status, out);
 		break;
 	case FORMAT_TEXT:
-		status_write_text(s, out);
+		status_write_text(status, out);
 		break;
 	}
 	(void)row_flush(out); /* print rows before the problems; errors are reported at exit */
-	for (size_t i = 0; i < s->problem_count; i++)
-		log_error_hint(LOG_TEXT("%s: %s", a->lines.name, s->problems[i].text), "%s",
-			       s->problems[i].hint);
-	return s->level == NAGIOS_OK ? EXIT_YES : EXIT_NO;
+	for (size_t i = 0; i < status->problem_count; i++)
+		log_error_hint(LOG_TEXT("%s: %s", archive->lines.name, status->problems[i].text),
+			       "%s", status->problems[i].hint);
+	return status->level == NAGIOS_OK ? EXIT_YES : EXIT_NO;
 }
 
 static enum exit_code report(const struct status_config *c, struct opt_operands operands,

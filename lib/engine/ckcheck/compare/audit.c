@@ -55,28 +55,29 @@ struct tree_audit {
  */
 static bool on_entry(void *context, const struct hash_job *job)
 {
-	struct tree_audit *a = context;
+	struct tree_audit *audit = context;
 	uint32_t algs = job->algs | job->algs_fallback;
 	uint64_t *missing_number;
 
-	(void)map_add(&a->listed, path_strip_dot(job->path), 0); /* a name may have several lines */
+	(void)map_add(&audit->listed, path_strip_dot(job->path),
+		      0); /* a name may have several lines */
 	if (job->verdict != HASH_MISSING)
 		return false;
-	/* The map holds the file's index in a->missing plus 1, or 0 if it is not there yet. */
-	missing_number = map_find(&a->listed, path_strip_dot(job->path));
+	/* The map holds the file's index in audit->missing plus 1, or 0 if it has none yet. */
+	missing_number = map_find(&audit->listed, path_strip_dot(job->path));
 	if (*missing_number == 0) {
-		a->missing = mem_room(a->missing, a->missing_count, &a->missing_cap,
-				      sizeof(*a->missing));
-		a->missing[a->missing_count++] =
+		audit->missing = mem_room(audit->missing, audit->missing_count, &audit->missing_cap,
+					  sizeof(*audit->missing));
+		audit->missing[audit->missing_count++] =
 			(struct missing_file){ .path = mem_copy(job->path, strlen(job->path)) };
-		*missing_number = a->missing_count;
+		*missing_number = audit->missing_count;
 	}
 	if (algs == 0)
 		return true; /* a link has no digest, and a simple checksum is too weak */
-	a->algs |= algs;
+	audit->algs |= algs;
 	/* The algorithms in algs have one digest size, so take that of the first. */
 	move_detect_add(
-		&a->moves,
+		&audit->moves,
 		span_of(job->expected, digest_alg((enum digest_id)__builtin_ctz(algs))->size),
 		*missing_number - 1);
 	return true;
@@ -243,53 +244,55 @@ enum exit_code audit_tree(const struct verify_config *config, struct opt_operand
 			  struct out *out)
 {
 	struct verify_config confined = *config;
-	struct tree_audit a = { .config = &confined, .out = out };
-	const struct verify_listener listener = { .entry = on_entry, .context = &a };
+	struct tree_audit audit = { .config = &confined, .out = out };
+	const struct verify_listener listener = { .entry = on_entry, .context = &audit };
 	const struct opt_operands manifest = { .items = operands.items, .count = 1 };
 	const struct opt_operands directories = { .items = operands.items + 1,
 						  .count = operands.count - 1 };
-	const struct subtree *via = confined.follows_links ? &subtree_anywhere : &subtree_named;
-	struct chdir_scope visit;
+	const struct subtree *lookup_tree =
+		confined.follows_links ? &subtree_anywhere : &subtree_named;
+	struct chdir_scope working_directory;
 	struct subtree tree;
 	char *label;
 
 	/* Files are opened only within `tree`: the base directory and, without -C, the operands. */
-	if (!chdir_enter(&visit, confined.directory, via))
+	if (!chdir_enter(&working_directory, confined.directory, lookup_tree))
 		return EXIT_NO_INPUT;
 	subtree_init(&tree, SUBTREE_NO_LINKS);
-	(void)subtree_add(&tree, ".", via); /* opening a file reports the error */
+	(void)subtree_add(&tree, ".", lookup_tree); /* opening a file reports the error */
 	/*
 	 * With -C, do not add the operands as roots: one could be a link that leads from a copy to
 	 * its original.
 	 */
 	for (size_t i = 0; i < directories.count && confined.directory == NULL; i++)
-		(void)subtree_add(&tree, directories.items[i], via); /* the walk reports an error */
-	chdir_leave(&visit);
+		(void)subtree_add(&tree, directories.items[i],
+				  lookup_tree); /* the walk reports an error */
+	chdir_leave(&working_directory);
 	confined.tree = confined.follows_links ? &subtree_anywhere : &tree;
 	/* Verify the listed files. on_entry collects their names, and the missing ones. */
-	map_init(&a.listed, 0);
-	move_detect_init(&a.moves);
-	sidecars_add_manifest(&a.sidecars, operands.items[0]);
-	sidecars_add_key(&a.sidecars, a.config->hmac);
+	map_init(&audit.listed, 0);
+	move_detect_init(&audit.moves);
+	sidecars_add_manifest(&audit.sidecars, operands.items[0]);
+	sidecars_add_key(&audit.sidecars, audit.config->hmac);
 	label = download_label(operands.items[0]);
-	a.code = verify_with_listener(a.config, manifest, out, &listener);
+	audit.code = verify_with_listener(audit.config, manifest, out, &listener);
 	/*
 	 * Search for new and moved files, unless the manifest could not be read or was refused.
 	 * Every file would then be reported as new.
 	 */
-	if (a.listed.count > 0 && a.code != EXIT_NO_INPUT && a.code != EXIT_DENIED) {
-		if (chdir_enter(&visit, a.config->directory, via)) {
-			walk_directories(&a, directories);
-			find_moved(&a);
-			chdir_leave(&visit);
+	if (audit.listed.count > 0 && audit.code != EXIT_NO_INPUT && audit.code != EXIT_DENIED) {
+		if (chdir_enter(&working_directory, audit.config->directory, lookup_tree)) {
+			walk_directories(&audit, directories);
+			find_moved(&audit);
+			chdir_leave(&working_directory);
 		}
-		report_remaining(&a, label);
+		report_remaining(&audit, label);
 		/* The listed files all exist, but none of them is in the searched directories. */
-		if (!a.has_found_listed && a.missing_count == 0 && a.code != EXIT_IO)
-			report_unrelated(&a, directories);
+		if (!audit.has_found_listed && audit.missing_count == 0 && audit.code != EXIT_IO)
+			report_unrelated(&audit, directories);
 	}
 	mem_free(label);
-	release(&a);
+	release(&audit);
 	subtree_release(&tree);
-	return a.code;
+	return audit.code;
 }

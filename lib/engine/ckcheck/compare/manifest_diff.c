@@ -100,33 +100,34 @@ static struct listed_file *find_or_add(struct diff *d, struct span name)
 }
 
 /*
- * Add a manifest entry's digest, or its link target, to the current side of its file. e is NULL for
- * a record that is not an entry.
+ * Add a manifest entry's digest, or its link target, to its file, on the side (old or new) that is
+ * being read. `entry` is NULL for a record that is not an entry.
  */
-static void on_record(void *context, struct span record, const struct manifest_entry *e)
+static void on_record(void *context, struct span record, const struct manifest_entry *entry)
 {
-	struct diff *d = context;
+	struct diff *diff = context;
 	struct listed_digest *digest;
 	struct listed_file *file;
 	struct span bytes;
 
 	(void)record;
-	if (e == NULL)
+	if (entry == NULL)
 		return;
-	bytes = e->target.len > 0 ? e->target : span_of(e->digest, e->digest_size);
-	file = find_or_add(d, entry_name_strip_dot(e->name));
-	digest = arena_alloc(&d->arena, 1, sizeof(*digest) + bytes.len);
-	digest->next = file->digests[d->side];
+	bytes = entry->target.len > 0 ? entry->target : span_of(entry->digest, entry->digest_size);
+	file = find_or_add(diff, entry_name_strip_dot(entry->name));
+	digest = arena_alloc(&diff->arena, 1, sizeof(*digest) + bytes.len);
+	digest->next = file->digests[diff->side];
 	digest->algs = ALG_SYMLINK;
 	digest->size = (uint32_t)bytes.len;
 	memcpy(digest->bytes, bytes.data, bytes.len);
-	file->digests[d->side] = digest;
-	if (e->target.len > 0)
+	file->digests[diff->side] = digest;
+	if (entry->target.len > 0)
 		return; /* a symbolic link has no algorithm */
-	digest->algs = e->algs | e->algs_fallback | manifest_guess_algs(e->style, e->digest_size);
+	digest->algs = entry->algs | entry->algs_fallback |
+		       manifest_guess_algs(entry->style, entry->digest_size);
 	/* A simple checksum (no algorithm) or a multipart digest cannot be compared. */
-	d->has_unsupported |= e->algs == 0 || e->part_count > 0;
-	d->algs[d->side] |= digest->algs;
+	diff->has_unsupported |= entry->algs == 0 || entry->part_count > 0;
+	diff->algs[diff->side] |= digest->algs;
 }
 
 static enum exit_code load(struct diff *d, const struct verify_config *config, const char *manifest,
@@ -255,15 +256,17 @@ static enum exit_code report(const struct diff *d, const struct verify_config *c
 	unsigned long long counts[VERDICT_NONE] = { 0 };
 	enum exit_code code = EXIT_YES;
 
-	for (enum verdict v = 0; v < VERDICT_NONE; v++)
-		for (const struct listed_file *f = d->files; f < d->files + d->count; f++) {
-			if (f->verdict != v)
+	for (enum verdict verdict = 0; verdict < VERDICT_NONE; verdict++)
+		for (const struct listed_file *file = d->files; file < d->files + d->count;
+		     file++) {
+			if (file->verdict != verdict)
 				continue;
-			counts[v]++;
-			if (v != VERDICT_UNREADABLE)
+			counts[verdict]++;
+			if (verdict != VERDICT_UNREADABLE)
 				code = EXIT_NO;
-			verify_write_row(config, out, names[v], f->name,
-					 v == VERDICT_MOVED ? d->files[f->from].name : NULL);
+			verify_write_row(config, out, names[verdict], file->name,
+					 verdict == VERDICT_MOVED ? d->files[file->from].name
+								  : NULL);
 		}
 	(void)out_flush(out); /* print rows before the summary; errors are reported at exit */
 	if (code != EXIT_YES && !config->is_status)
@@ -306,7 +309,10 @@ static void on_tree_entry(void *context, const struct manifest_entry *e)
 		on_record(context, SPAN_LITERAL(""), e);
 }
 
-/* Give each file its verdict. A file that an unreadable directory may hide is not called absent. */
+/*
+ * Give each file its verdict. If a tree could not be read completely, a file that was not found in
+ * it counts as unreadable, unless it is known to be absent.
+ */
 static void judge_tree_files(struct diff *d, struct opt_operands directories,
 			     const bool is_complete[SIDE_COUNT])
 {

@@ -138,24 +138,25 @@ static enum verdict test_input(struct test_job *job, struct worker *w, struct te
 }
 
 /* Open the file of a job, test it, and return the verdict. job->err explains any failure. */
-static enum verdict test_file(struct test *t, struct test_job *job, struct worker *w)
+static enum verdict test_file(struct test *test, struct test_job *job, struct worker *worker)
 {
 	bool is_stdin = strcmp(job->path, "-") == 0 && !job->is_from_directory;
 
 	struct test_source input = { .size = UINT64_MAX,
 				     .path = job->path,
-				     .progress = &t->progress };
+				     .progress = &test->progress };
 	enum verdict verdict;
 	struct stat before, after;
 	int fd;
 
+	/* Only an operand can be a named pipe, because the walk submits only regular files. */
 	if (!is_stdin && !job->is_from_directory &&
 	    file_refuse_named_pipe(job->path, &job->err) < 0)
 		return UNREADABLE;
 	if (is_stdin)
 		fd = STDIN_FILENO;
 	else if (job->is_from_directory)
-		fd = subtree_open_regular(&t->tree, job->path, NULL);
+		fd = subtree_open_regular(&test->tree, job->path, NULL);
 	else
 		fd = subtree_open(&subtree_anywhere, job->path, O_RDONLY | O_NOCTTY);
 	input.fd = fd;
@@ -171,7 +172,7 @@ static enum verdict test_file(struct test *t, struct test_job *job, struct worke
 		input.size = (uint64_t)before.st_size;
 		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL); /* advisory */
 	}
-	verdict = test_input(job, w, &input);
+	verdict = test_input(job, worker, &input);
 	/* The verdict on a regular file is void if the file has changed meanwhile. */
 	if (input.size != UINT64_MAX && verdict != SKIPPED && fstat(fd, &after) == 0 &&
 	    hash_source_has_changed(&before, &after, input.size)) {
@@ -329,42 +330,42 @@ enum exit_code container_test_files(const struct verify_config *config,
 				    struct opt_operands operands, struct out *out)
 {
 	char *const default_operands[] = { (char[]){ "-" }, (char[]){ "." } };
-	struct test t = { .config = config, .out = out, .code = EXIT_YES };
-	struct walk_sizes sizes = { .tree = &t.tree, .limits = &t.config->limits };
-	const struct thread_pool_config pool = { .threads = thread_pool_threads(t.config->jobs),
+	struct test test = { .config = config, .out = out, .code = EXIT_YES };
+	struct walk_sizes sizes = { .tree = &test.tree, .limits = &test.config->limits };
+	const struct thread_pool_config pool = { .threads = thread_pool_threads(test.config->jobs),
 						 .window = WINDOW,
 						 .job_size = sizeof(struct test_job),
 						 .work = work,
 						 .done = done,
 						 .idle = flush,
-						 .context = &t };
+						 .context = &test };
 
 	/* The default is standard input, or "." with -r. */
 	if (operands.count == 0)
 		operands = (struct opt_operands){
-			.items = &default_operands[t.config->is_recursive != 0], .count = 1
+			.items = &default_operands[test.config->is_recursive != 0], .count = 1
 		};
-	subtree_init(&t.tree, SUBTREE_NO_LINKS);
-	walk_add_operands(&t.tree, operands);
+	subtree_init(&test.tree, SUBTREE_NO_LINKS);
+	walk_add_operands(&test.tree, operands);
 	sizes.paths = operands;
-	t.progress.count = walk_count;
-	t.progress.context = &sizes;
-	t.pool = thread_pool_open(&pool);
-	progress_start(&t.progress, (enum progress_mode)t.config->progress);
+	test.progress.count = walk_count;
+	test.progress.context = &sizes;
+	test.pool = thread_pool_open(&pool);
+	progress_start(&test.progress, (enum progress_mode)test.config->progress);
 	for (size_t i = 0; i < operands.count && out->error == 0; i++)
-		test_operand(&t, operands.items[i]);
-	thread_pool_drain(t.pool);
-	thread_pool_free(t.pool);
-	progress_end(&t.progress);
-	subtree_release(&t.tree);
+		test_operand(&test, operands.items[i]);
+	thread_pool_drain(test.pool);
+	thread_pool_free(test.pool);
+	progress_end(&test.progress);
+	subtree_release(&test.tree);
 	for (unsigned i = 0; i < LIMIT_JOBS; i++) {
-		inflater_free(t.workers[i].inflater);
-		byte_reader_release(&t.workers[i].reader);
+		inflater_free(test.workers[i].inflater);
+		byte_reader_release(&test.workers[i].reader);
 	}
-	flush(&t); /* print rows before the summary */
-	if (!t.config->is_status)
-		log_summary(&t);
-	if (t.code == EXIT_YES && t.counts[OK] == 0)
+	flush(&test); /* print rows before the summary */
+	if (!test.config->is_status)
+		log_summary(&test);
+	if (test.code == EXIT_YES && test.counts[OK] == 0)
 		return EXIT_NO_INPUT; /* no file was tested */
-	return t.code;
+	return test.code;
 }

@@ -35,7 +35,7 @@ enum {
 	PIECE_BYTES = 256 << 10
 };
 
-static const char keep_failure[] = "cannot buffer the input in TMPDIR (default: /tmp)";
+static const char buffer_failure_text[] = "cannot buffer the input in TMPDIR (default: /tmp)";
 
 /* --- The expected digests. */
 
@@ -95,41 +95,42 @@ static enum name_match match_name(struct manifest_search *s, struct span name)
 }
 
 /*
- * Add a manifest entry to s->out if its name matches the name to look up, and no earlier name has
- * matched better. "x.tar" also matches "dist/x.tar". `unsupported` is NULL, or explains that the
- * entry's algorithm is unknown; such an entry competes for the name, but is not added.
+ * Add a manifest entry to search->out if its name matches the name to look up, and no earlier name
+ * has matched better. "x.tar" also matches "dist/x.tar". `unsupported` is NULL, or explains that
+ * the entry's algorithm is unknown; such an entry competes for the name, but is not added.
  */
-static void compare_name(struct manifest_search *s, const struct manifest_entry *e,
+static void compare_name(struct manifest_search *search, const struct manifest_entry *entry,
 			 const char *unsupported)
 {
 	struct span name = entry_name_strip_dot(
-		s->is_bagit ? entry_name_decode_bagit(e->name, &s->decoded) : e->name);
+		search->is_bagit ? entry_name_decode_bagit(entry->name, &search->decoded)
+				 : entry->name);
 	enum name_match match;
 
 	/* An entry named "-" stands for the file after which the manifest is named. */
-	if (!span_equal(name, s->name))
-		name = entry_name_resolve_stdin(name, s->manifest);
-	match = match_name(s, name);
-	if (match == MATCH_NONE || match < s->match)
-		return; /* no match, or a worse one than the best so far (s->found) */
-	if (!span_equal(name, buf_span(&s->found))) {
+	if (!span_equal(name, search->name))
+		name = entry_name_resolve_stdin(name, search->manifest);
+	match = match_name(search, name);
+	if (match == MATCH_NONE || match < search->match)
+		return; /* no match, or a worse one than the best so far */
+	if (!span_equal(name, buf_span(&search->found))) {
 		/* This is another name than before. Its entries replace those collected so far. */
-		s->is_ambiguous = match == s->match; /* two names match equally well */
-		s->match = match;
-		s->out->count = 0;
-		s->unsupported.text[0] = '\0';
-		s->has_cryptographic_hash = false;
-		buf_reset(&s->found);
-		buf_add(&s->found, name); /* cannot overflow: the name came from a record */
+		search->is_ambiguous = match == search->match; /* two names match equally well */
+		search->match = match;
+		search->out->count = 0;
+		search->unsupported.text[0] = '\0';
+		search->has_cryptographic_hash = false;
+		buf_reset(&search->found);
+		buf_add(&search->found, name); /* cannot overflow: the name came from a record */
 	}
 	if (unsupported != NULL) {
-		(void)err_set(&s->unsupported, -ENOTSUP, "%s", unsupported);
+		(void)err_set(&search->unsupported, -ENOTSUP, "%s", unsupported);
 		return;
 	}
-	s->has_cryptographic_hash |= identity_algs_are_cryptographic(e->algs);
+	search->has_cryptographic_hash |= identity_algs_are_cryptographic(entry->algs);
 	/* Count the entry even if it does not fit, so that the caller can report that. */
-	if (s->out->count++ < EXPECTED_MAX)
-		s->out->lines[s->out->count - 1] = *e;
+	if (search->out->count++ < EXPECTED_MAX)
+		search->out->lines[search->out->count - 1] = *entry;
 }
 
 static bool on_record(void *context, struct span record, uint64_t number)
@@ -182,62 +183,63 @@ static enum exit_code search_manifest(struct manifest_search *s, const struct pi
 }
 
 /*
- * Look up the digests of the file `name` in the manifest c->manifest, and store them in *out. Fail
- * if the name matches no file or several. Errors are logged. `label` is the manifest's name for
- * messages, and must outlive *out.
+ * Look up the digests of the file `name` in config->manifest, and store them in *out. Fail if the
+ * name matches no file or several. Errors are logged. `label` is the manifest's name for messages,
+ * and must outlive *out.
  */
-static enum exit_code find_digest(const struct pipe_config *c, const char *label, const char *name,
-				  struct expected_digests *out)
+static enum exit_code find_digest(const struct pipe_config *config, const char *label,
+				  const char *name, struct expected_digests *out)
 {
-	const struct verify_config options = { .alg = c->alg };
-	struct manifest_search s = { .reader = verify_manifest_reader(&options, label),
-				     .manifest = label,
-				     .names = BUF_INIT(LIMIT_RECORD_BYTES),
-				     .found = BUF_INIT(LIMIT_RECORD_BYTES),
-				     .decoded = BUF_INIT(LIMIT_RECORD_BYTES),
-				     .normal_name = BUF_INIT(LIMIT_RECORD_BYTES),
-				     .normal_entry = BUF_INIT(LIMIT_RECORD_BYTES),
-				     .is_bagit = entry_name_is_bagit_manifest(label),
-				     .name = path_strip_dot(name),
-				     .out = out };
-	enum exit_code code = search_manifest(&s, c);
-	bool is_found = s.found.size > 0;
+	const struct verify_config options = { .alg = config->alg };
+	struct manifest_search search = { .reader = verify_manifest_reader(&options, label),
+					  .manifest = label,
+					  .names = BUF_INIT(LIMIT_RECORD_BYTES),
+					  .found = BUF_INIT(LIMIT_RECORD_BYTES),
+					  .decoded = BUF_INIT(LIMIT_RECORD_BYTES),
+					  .normal_name = BUF_INIT(LIMIT_RECORD_BYTES),
+					  .normal_entry = BUF_INIT(LIMIT_RECORD_BYTES),
+					  .is_bagit = entry_name_is_bagit_manifest(label),
+					  .name = path_strip_dot(name),
+					  .out = out };
+	enum exit_code code = search_manifest(&search, config);
+	bool is_found = search.found.size > 0;
 
-	buf_release(&s.names);
-	buf_release(&s.found);
-	buf_release(&s.decoded);
-	buf_release(&s.normal_name);
-	buf_release(&s.normal_entry);
+	buf_release(&search.names);
+	buf_release(&search.found);
+	buf_release(&search.decoded);
+	buf_release(&search.normal_name);
+	buf_release(&search.normal_entry);
 	if (code != EXIT_YES)
 		return code;
-	if (s.has_mac && c->hmac == NULL)
+	if (search.has_mac && config->hmac == NULL)
 		mac_log_unchecked(label);
 	if (!is_found) {
 		log_error("%s: no entry for %s", label, name);
 		return EXIT_NO_INPUT;
 	}
-	if (s.is_ambiguous) {
+	if (search.is_ambiguous) {
 		log_error_hint(LOG_TEXT("%s: more than one file is named %s", label, name),
 			       "include the directory in the name");
 		return EXIT_USAGE;
 	}
 	/* Only a cryptographic hash can stand in for an entry with an unsupported algorithm. */
-	if (s.unsupported.text[0] != '\0' && !s.has_cryptographic_hash) {
-		log_error_cause(&s.unsupported, "cannot verify %s", name);
+	if (search.unsupported.text[0] != '\0' && !search.has_cryptographic_hash) {
+		log_error_cause(&search.unsupported, "cannot verify %s", name);
 		return EXIT_UNAVAILABLE;
 	}
 	/*
-	 * Without -a (c->alg < 0), the algorithm must be inferred. algs_hint has those that the
-	 * manifest's file name suggests, as SHA256SUMS does. If the file's only entry fits none of
-	 * them, also try the rarer algorithms of its digest size.
+	 * Without -a (config->alg < 0), the algorithm must be inferred. algs_hint has those that
+	 * the manifest's file name suggests, as SHA256SUMS does. If the file's only entry fits none
+	 * of them, also try the rarer algorithms of its digest size.
 	 */
-	if (c->alg < 0 && out->count == 1 && (out->lines[0].algs & s.reader.algs_hint) == 0)
+	if (config->alg < 0 && out->count == 1 &&
+	    (out->lines[0].algs & search.reader.algs_hint) == 0)
 		out->algs_guess =
 			manifest_guess_algs(out->lines[0].style, out->lines[0].digest_size);
 	out->manifest = label;
-	out->algs_named = c->alg < 0 ? s.reader.algs_hint : 0;
+	out->algs_named = config->alg < 0 ? search.reader.algs_hint : 0;
 	/* The file name may also indicate an unsupported algorithm, which explains a mismatch. */
-	if (c->alg < 0 && manifest_is_untagged(out->lines))
+	if (config->alg < 0 && manifest_is_untagged(out->lines))
 		out->unsupported =
 			manifest_unsupported(span_str(path_name(label)), out->lines[0].digest_size);
 	if (out->count <= EXPECTED_MAX)
@@ -342,7 +344,8 @@ static int spool_input(struct pipe_input *input, int file, struct err *err)
 	}
 	if (n < 0)
 		return err_wrap(err, err_set_errno(err, (int)n), "standard input");
-	return write_error < 0 ? err_wrap(err, err_set_errno(err, write_error), keep_failure) : 0;
+	return write_error < 0 ? err_wrap(err, err_set_errno(err, write_error), buffer_failure_text)
+			       : 0;
 }
 
 static int copy_to_output(struct pipe_input *input, int file, struct out *out, struct err *err)
@@ -369,27 +372,27 @@ static enum exit_code copy_if_verified(const struct pipe_config *c,
 	struct pipe_input *input = mem_zalloc(1, sizeof(*input));
 	enum exit_code code = EXIT_IO;
 	struct err err;
-	int file = file_open_temporary();
+	int temporary_fd = file_open_temporary();
 
 	input->expected = expected;
 	input->part_size = c->part_size;
 	progress_start(&input->progress, (enum progress_mode)c->progress);
-	if (file < 0)
-		(void)err_wrap(&err, err_set_errno(&err, file), keep_failure);
+	if (temporary_fd < 0)
+		(void)err_wrap(&err, err_set_errno(&err, temporary_fd), buffer_failure_text);
 	else if (probe_algorithms(expected, &err) < 0)
 		code = EXIT_UNAVAILABLE;
-	else if (spool_input(input, file, &err) == 0)
-		code = verify_input(input, file, &err);
+	else if (spool_input(input, temporary_fd, &err) == 0)
+		code = verify_input(input, temporary_fd, &err);
 	progress_end(&input->progress);
 	if (code == EXIT_YES)
 		warn_if_misnamed(input);
-	if (code == EXIT_YES && copy_to_output(input, file, out, &err) < 0)
+	if (code == EXIT_YES && copy_to_output(input, temporary_fd, out, &err) < 0)
 		code = EXIT_IO;
 	if (code == EXIT_NO)
 		log_error("checksum mismatch: the input was discarded");
 	else if (code != EXIT_YES)
 		log_failure(&err);
-	fd_release(file); /* the temporary file is discarded */
+	fd_release(temporary_fd); /* the temporary file is discarded */
 	mem_free(input);
 	return code;
 }
