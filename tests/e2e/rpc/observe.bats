@@ -70,6 +70,9 @@ logged_calls()
 	grep -qx 'rpc_draining 1' metrics
 	grep -qx 'rpc_running_calls 1' metrics
 	grep -qx 'rpc_queued_calls 1' metrics
+	# Only a second signal ends the calls. The kernel would merge it with a pending one.
+	kill "$served"
+	wait_until 30 grep -Eq '^ShdPnd:\s+0+$' "/proc/$served/status"
 	stop_server
 	assert_equal "$(grep -c method=block log)" 3
 }
