@@ -55,9 +55,8 @@ void wait_notify(struct wait_context *w)
 }
 
 /*
- * Handle a signal during the wait: abort the transaction if that is allowed, and make the timer
- * w->end fire at once. The wait may then continue for a short grace period (is_finishing), in which
- * the rollbacks can finish.
+ * Handle a signal during the wait: abort the transaction if that is allowed, and continue only for
+ * a short grace period (is_finishing), in which the rollbacks or the commits can finish.
  */
 static void on_signal(void *arg)
 {
@@ -72,8 +71,8 @@ static void on_signal(void *arg)
 	w->is_interrupted = true;
 	if (w->may_abort)
 		w->has_aborted = transaction_abort(w->transaction, "interrupted", "");
-	if (!w->is_finishing) /* do not cut short a grace period that has already begun */
-		loop_timer_set(w->end, loop_now_ms(w->loop));
+	if (!w->is_finishing) /* do not extend a grace period that has already begun */
+		start_grace_period(w);
 }
 
 void wait_catch_signals(struct wait_context *w)

@@ -37,10 +37,11 @@ void wait_catch_signals(struct wait_context *w);
  *
  * The first of these events replaces the timeout with a grace period of 2 seconds:
  * - the transaction ends while restored transactions are busy;
- * - the timeout expires while the transaction is undecided, or its rollbacks are unfinished.
+ * - the timeout expires while the transaction is undecided, or its rollbacks are unfinished;
+ * - a termination signal arrives.
  *
- * SIGINT, SIGTERM and SIGHUP make the timeout expire at once, and abort an undecided transaction if
- * may_abort is set. A second signal also ends the grace period.
+ * The signal also aborts an undecided transaction if may_abort is set. A second signal ends the
+ * grace period.
  */
 void wait_for_transaction(struct wait_context *w);
 

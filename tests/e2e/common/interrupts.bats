@@ -46,6 +46,16 @@ ends_with()
 	assert_equal "$(grep -c prepare calls)" 1
 }
 
+# Status 120 would let a calling loop continue, although the participant is healthy.
+@test "interrupts: tpc-coord run finishes a commit that is in progress, and dies of SIGINT" {
+	# The hook answers only after the coordinator has taken the signal.
+	printf '%s\n' 'kill -INT "$(cat pid)"' \
+		'while grep -q "^ShdPnd:.*[2367abef]$" "/proc/$(cat pid)/status"; do :; done' \
+		>on-commit
+	hold_clock_until never ends_with 'signal 2' tpc-coord run --log log --id x plan
+	assert_file_is out $'x\tcommitted\t-'
+}
+
 # bats test_tags=slow,ci
 @test "interrupts: an unfinished commit gives 120, and recover dies of SIGINT" {
 	echo "$interrupt" >on-commit
