@@ -9,7 +9,6 @@
 #include "check.h"
 
 #include <stddef.h>
-#include <string.h>
 
 #include "base/assert.h"
 #include "base/num.h"

@@ -5,7 +5,6 @@
  */
 #include "pipe.h"
 
-#include "codec/digest/multipart.h"
 #include "engine/ckcheck/single/pipe.h"
 #include "os/log.h"
 #include "common_options.h"

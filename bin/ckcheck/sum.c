@@ -5,7 +5,6 @@
  */
 #include "sum.h"
 
-#include "codec/digest/multipart.h"
 #include "engine/ckcheck/manifest/sum.h"
 #include "engine/ckcheck/scan/algorithms.h"
 #include "net/http/download.h"

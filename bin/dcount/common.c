@@ -6,7 +6,6 @@
 #include "base/limit.h"
 #include "base/num.h"
 #include "cli/row.h"
-#include "engine/dcount/counter.h"
 #include "os/log.h"
 
 #include "base/banned.h"

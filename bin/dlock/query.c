@@ -8,7 +8,6 @@
 #include "cli/row.h"
 #include "client/recipes/lock_queue.h"
 #include "engine/dlock/detached.h"
-#include "os/log.h"
 #include "common.h"
 
 #include "base/banned.h"

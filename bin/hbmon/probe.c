@@ -1,7 +1,6 @@
 /*
  * hbmon probe: runs health checks against a service, periodically or once as a Nagios plugin.
  */
-#include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stddef.h>

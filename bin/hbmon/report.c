@@ -2,7 +2,6 @@
  * `hbmon report` computes the availability of senders, jobs and probes from the events that a
  * monitor has stored in its state directory.
  */
-#include <errno.h>
 #include <stddef.h>
 
 #include "base/mem.h"

@@ -1,7 +1,6 @@
 /*
  * hbmon set, ack and forget: send operator requests to a monitor's control socket.
  */
-#include <errno.h>
 #include <stddef.h>
 #include <string.h>
 

@@ -10,7 +10,6 @@
 
 #include "base/url.h"
 #include "client/open/config_search.h"
-#include "engine/hbmon/action/hook_runner.h"
 #include "engine/hbmon/control.h"
 #include "engine/hbmon/job/job_section.h"
 #include "engine/hbmon/notify/receiver.h"

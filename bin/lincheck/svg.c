@@ -8,8 +8,6 @@
  */
 #include "svg.h"
 
-#include <string.h>
-
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/limit.h"

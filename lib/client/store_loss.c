@@ -3,7 +3,6 @@
  */
 #include "client/store_loss.h"
 
-#include "base/limit.h"
 #include "base/shell_quote.h"
 #include "client/backend.h"
 #include "os/log.h"

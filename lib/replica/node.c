@@ -10,7 +10,6 @@
 #include "base/assert.h"
 #include "base/limit.h"
 #include "codec/wire.h"
-#include "core/kv/entry.h"
 
 #include "base/banned.h"
 

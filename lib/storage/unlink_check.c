@@ -18,7 +18,6 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/path.h"
-#include "base/span.h"
 #include "os/file.h"
 #include "os/log.h"
 

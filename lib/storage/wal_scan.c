@@ -8,7 +8,6 @@
  * field `durable`: the number of the last record that was durable when it was written.
  * replay->bytes holds the loaded segment, and replay->number is the record that is being examined.
  */
-#include <errno.h>
 #include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>

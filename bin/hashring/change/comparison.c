@@ -5,7 +5,6 @@
  */
 #include "comparison.h"
 
-#include <stdio.h>
 #include <stddef.h>
 #include <string.h>
 
@@ -15,7 +14,6 @@
 #include "base/num.h"
 #include "cli/row.h"
 #include "codec/manifest/manifest.h"
-#include "core/ring/ring.h"
 #include "engine/hashring/diff.h"
 #include "engine/hashring/input.h"
 #include "engine/hashring/keys.h"

@@ -2,10 +2,8 @@
  * `hashring plan` compares an old and a new ring, and reports how much data would move between
  * which nodes.
  */
-#include <string.h>
 
 #include "engine/hashring/input.h"
-#include "engine/hashring/zones.h"
 #include "os/log.h"
 #include "bin/hashring/output.h"
 #include "bin/hashring/ring_load.h"

@@ -11,7 +11,6 @@
 #include "core/ring/ring.h"
 #include "engine/hashring/input.h"
 #include "engine/hashring/keys.h"
-#include "engine/hashring/zones.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"

@@ -5,10 +5,8 @@
 #include <inttypes.h>
 #include <stddef.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "base/assert.h"
-#include "base/limit.h"
 #include "client/etcd/server_urls.h"
 #include "engine/paxosctl/cluster/quorum.h"
 #include "engine/paxosctl/cluster/request.h"

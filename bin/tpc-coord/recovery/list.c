@@ -1,11 +1,9 @@
 /*
  * tpc-coord list: shows unfinished transactions and the reasons they are pending.
  */
-#include <errno.h>
 
 #include "base/buf.h"
 #include "cli/row.h"
-#include "engine/tpc-coord/log/decision_store.h"
 #include "engine/tpc-coord/log/pending_note.h"
 #include "engine/tpc-coord/recovery/inspect.h"
 #include "os/clock.h"

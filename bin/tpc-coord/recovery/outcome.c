@@ -3,7 +3,6 @@
  * the transaction's plan, and changes nothing.
  */
 #include "base/mem.h"
-#include "engine/tpc-coord/log/decision_store.h"
 #include "engine/tpc-coord/transaction/gid.h"
 #include "os/clock.h"
 #include "os/log.h"

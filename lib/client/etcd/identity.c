@@ -6,9 +6,6 @@
  */
 #include "client/etcd/identity.h"
 
-#include <stdio.h>
-#include <string.h>
-
 #include "base/assert.h"
 #include "client/etcd/etcd.h"
 #include "os/clock.h"

@@ -10,7 +10,6 @@
 #include "client/redis/sentinel.h"
 
 #include <errno.h>
-#include <string.h>
 
 #include "base/mem.h"
 #include "base/num.h"

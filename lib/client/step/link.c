@@ -10,10 +10,8 @@
 
 #include <errno.h>
 #include <poll.h>
-#include <stdio.h>
 #include <sys/signalfd.h>
 
-#include "base/limit.h"
 #include "base/version.h"
 #include "os/fd.h"
 #include "os/log.h"

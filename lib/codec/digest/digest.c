@@ -5,7 +5,6 @@
  */
 #include "codec/digest/digest.h"
 
-#include <errno.h>
 #include <stdbool.h>
 
 #include "base/assert.h"

@@ -11,7 +11,6 @@
 
 #include <string.h>
 
-#include "base/limit.h"
 #include "base/utf8.h"
 #include "codec/hex.h"
 #include "codec/manifest/manifest_digest.h"

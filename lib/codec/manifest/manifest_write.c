@@ -2,7 +2,6 @@
  * Writes the lines of checksum manifests. In each format, a line is byte-for-byte identical to what
  * the program that defines the format, such as sha256sum, would write.
  */
-#include <string.h>
 
 #include "base/assert.h"
 #include "base/num.h"

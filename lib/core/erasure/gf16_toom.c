@@ -7,8 +7,6 @@
  */
 #include "core/erasure/gf16_toom.h"
 
-#include <string.h>
-
 #include "base/assert.h"
 
 #include "base/banned.h"

@@ -6,7 +6,6 @@
  */
 #include <errno.h>
 #include <stddef.h>
-#include <string.h>
 
 #include "base/num.h"
 #include "codec/json/json_pull.h"

@@ -9,7 +9,6 @@
 #include "base/assert.h"
 #include "core/kv/auth.h"
 #include "core/kv/entry.h"
-#include "core/kv/lease.h"
 #include "core/kv/state.h"
 
 #include "base/banned.h"

@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/limit.h"
 #include "base/num.h"
 #include "codec/crc/crc.h"
 #include "codec/hash/md5.h"

@@ -16,7 +16,6 @@
 #include "base/assert.h"
 #include "base/limit.h"
 #include "base/mem.h"
-#include "base/num.h"
 #include "core/ring/graphite.h"
 #include "core/ring/peer_points.h"
 #include "core/ring/repeats.h"

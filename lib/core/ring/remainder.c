@@ -9,7 +9,6 @@
 #include <errno.h>
 
 #include "base/assert.h"
-#include "base/limit.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "codec/crc/crc.h"

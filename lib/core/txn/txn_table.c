@@ -8,7 +8,6 @@
 
 #include <string.h>
 
-#include "base/assert.h"
 #include "base/buf.h"
 #include "base/mem.h"
 #include "core/txn/plan.h"

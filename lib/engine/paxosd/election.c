@@ -4,10 +4,8 @@
  *
  * As in etcd, these methods report errors of the store with the gRPC status code 2 (Unknown).
  */
-#include <string.h>
 
 #include "base/mem.h"
-#include "core/kv/kv.h"
 #include "engine/paxosd/auth.h"
 #include "engine/paxosd/kv.h"
 #include "engine/paxosd/queue.h"

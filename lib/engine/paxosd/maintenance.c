@@ -2,14 +2,12 @@
  * Serves the maintenance methods of the etcd API that report a member's status, manage alarms and
  * hash the store. It also answers requests to defragment (a no-op) and to downgrade (refused).
  */
-#include <string.h>
 
 #include "base/assert.h"
 #include "base/version.h"
 #include "codec/crc/crc.h"
 #include "core/kv/kv.h"
 #include "engine/paxosd/auth.h"
-#include "engine/paxosd/kv.h"
 
 #include "base/banned.h"
 

@@ -5,7 +5,6 @@
  * require the role root.
  */
 #include "base/assert.h"
-#include "core/kv/kv.h"
 #include "engine/paxosd/auth.h"
 
 #include "base/banned.h"

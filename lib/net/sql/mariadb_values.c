@@ -16,8 +16,6 @@
  */
 #include "net/sql/mariadb_values.h"
 
-#include <string.h>
-
 #include "base/array.h"
 #include "base/num.h"
 #include "base/utf8.h"

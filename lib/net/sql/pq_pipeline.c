@@ -17,8 +17,6 @@
  */
 #include "net/sql/pq_pipeline.h"
 
-#include <string.h>
-
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/buf.h"

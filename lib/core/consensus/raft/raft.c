@@ -11,7 +11,6 @@
 
 #include "base/assert.h"
 #include "core/consensus/effects.h"
-#include "codec/wire.h"
 
 #include "base/banned.h"
 

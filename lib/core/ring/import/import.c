@@ -8,7 +8,6 @@
 #include "core/ring/import/import.h"
 
 #include <errno.h>
-#include <string.h>
 
 #include "base/limit.h"
 #include "base/mem.h"

@@ -9,7 +9,6 @@
 #include "engine/ckcheck/manifest/discover.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <fnmatch.h>
 #include <limits.h>
 #include <stdlib.h>

@@ -11,7 +11,6 @@
 #include <stdatomic.h>
 #include <string.h>
 
-#include "base/err.h"
 #include "base/mem.h"
 #include "codec/digest/digest.h"
 #include "engine/ckcheck/repair/slices.h"

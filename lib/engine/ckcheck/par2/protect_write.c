@@ -6,7 +6,6 @@
  */
 #include "engine/ckcheck/par2/protect_write.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>

@@ -7,7 +7,6 @@
  */
 #include "engine/ckcheck/repair/slices.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "os/fd.h"

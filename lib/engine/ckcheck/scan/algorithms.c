@@ -6,8 +6,6 @@
  */
 #include "engine/ckcheck/scan/algorithms.h"
 
-#include <string.h>
-
 #include "base/banned.h"
 
 static bool has_parameters(struct span part)

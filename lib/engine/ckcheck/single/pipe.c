@@ -6,9 +6,6 @@
 #include "engine/ckcheck/single/pipe.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "base/buf.h"

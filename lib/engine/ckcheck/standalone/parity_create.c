@@ -8,7 +8,6 @@
 #include "engine/ckcheck/standalone/parity_create.h"
 
 #include <errno.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 

@@ -8,9 +8,6 @@
  */
 #include "engine/ckcheck/update/protect.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -27,7 +24,6 @@
 #include "engine/ckcheck/update/postpone.h"
 #include "engine/ckcheck/update/report.h"
 #include "os/clock.h"
-#include "os/fd.h"
 #include "os/log.h"
 #include "engine/ckcheck/manifest/verify.h"
 

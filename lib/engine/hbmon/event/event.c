@@ -4,7 +4,6 @@
  */
 #include "engine/hbmon/event/event.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "base/array.h"

@@ -4,8 +4,6 @@
  */
 #include "engine/hbmon/notify/message.h"
 
-#include <string.h>
-
 #include "base/num.h"
 #include "base/printable.h"
 #include "codec/hash/xxh.h"

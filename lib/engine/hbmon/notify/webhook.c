@@ -6,10 +6,8 @@
  */
 #include "engine/hbmon/notify/webhook.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "base/mem.h"
 #include "base/num.h"

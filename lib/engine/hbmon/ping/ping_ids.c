@@ -7,7 +7,6 @@
  */
 #include "engine/hbmon/ping/ping_ids.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "base/mem.h"

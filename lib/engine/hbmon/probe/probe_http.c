@@ -8,7 +8,6 @@
 
 #include <ctype.h>
 #include <errno.h>
-#include <string.h>
 
 #include "base/num.h"
 

@@ -26,7 +26,6 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "daemon/readiness.h"
-#include "os/clock.h"
 #include "os/fd.h"
 #include "os/random.h"
 #include "process/descendants.h"

@@ -12,7 +12,6 @@
 #include "base/num.h"
 #include "engine/hbmon/cluster/failure_marks.h"
 #include "engine/hbmon/cluster/maintenance.h"
-#include "engine/hbmon/event/subject_labels.h"
 
 #include "base/banned.h"
 

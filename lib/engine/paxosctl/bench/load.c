@@ -7,7 +7,6 @@
  */
 #include "engine/paxosctl/bench/load.h"
 
-#include <errno.h>
 #include <signal.h>
 
 #include "base/limit.h"

@@ -17,7 +17,6 @@
 
 #include "base/mem.h"
 #include "base/path.h"
-#include "core/consensus/core.h"
 #include "engine/paxosd/member/join.h"
 #include "os/clock.h"
 #include "os/random.h"

@@ -5,7 +5,6 @@
 #include "engine/paxosd/member/identity.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 

@@ -11,7 +11,6 @@
  */
 #include "engine/rpc/fleet/fleet_summary.h"
 
-#include <inttypes.h>
 #include <unistd.h>
 
 #include "base/num.h"

@@ -7,7 +7,6 @@
  */
 #include "engine/rpc/server/http_routes.h"
 
-#include "daemon/metrics_server.h"
 #include "engine/rpc/server/connection.h"
 
 #include "base/banned.h"

@@ -7,7 +7,6 @@
  */
 #include "engine/rpc/server/shared_keys.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "base/assert.h"

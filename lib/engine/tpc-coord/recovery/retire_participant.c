@@ -7,8 +7,6 @@
  */
 #include "engine/tpc-coord/recovery/retire_participant.h"
 
-#include <string.h>
-
 #include "base/mem.h"
 #include "core/txn/plan.h"
 #include "engine/tpc-coord/participant/participant.h"
