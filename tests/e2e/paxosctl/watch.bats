@@ -308,3 +308,24 @@ has_more_logins_than()
 		paxosctl compact -t 1m "$(paxosctl put -t 1m other 1)" >/dev/null' >seen
 	assert_equal "$(cat seen)" "$(seq -f 'k/%02g' 15)"
 }
+
+@test "watch: --now reports another value that has the same revision in a new cluster" {
+	local watcher revision
+
+	start_one
+	paxosctl put -t 1m color red
+	paxosctl watch -t 1m --now color >current 3>&- 4>&- &
+	watcher=$!
+	echo "$watcher" >>pids
+	wait_until 60 watches "$HOLDFAST_STORE" 1
+	revision=$(paxosctl put -t 1m color yellow)
+	wait_until 60 grep -q yellow current
+	kill -STOP "$watcher"
+	stop_member one
+	rm -r one.paxosd
+	launch one 1 --new
+	seq "$((revision - 2))" | xargs -n 1 paxosctl put -t 1m other
+	assert_equal "$(paxosctl put -t 1m color blue)" "$revision"
+	kill -CONT "$watcher"
+	wait_until 60 grep -q blue current
+}

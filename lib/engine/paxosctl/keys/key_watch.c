@@ -2,8 +2,8 @@
  * Implements `paxosctl watch`: reports the changes to a range of keys.
  *
  * If the store is compacted or restored, the watch can miss changes. With --now, the watch
- * therefore remembers the revision of each key that it has reported. After such a gap, it reads the
- * keys again and reports those that differ.
+ * therefore remembers a fingerprint of each key that it has reported. After such a gap, it reads
+ * the keys again and reports those that differ.
  *
  * If the command of --exec fails for a key, it is retried later. The watch alternates between one
  * retry and a wait for new changes, so that failing keys do not block the other keys.
@@ -15,6 +15,7 @@
 #include "base/num.h"
 #include "client/open/options.h"
 #include "client/pages.h"
+#include "codec/hash/xxh.h"
 #include "collections/tree.h"
 #include "core/kv/limit.h"
 #include "engine/paxosctl/keys/key_retries.h"
@@ -33,7 +34,7 @@ struct watch_context {
 	const struct key_watch *config;
 	struct store *store;
 	struct store_watch_options wanted;
-	struct tree reported; /* with --now: maps each reported key to its revision */
+	struct tree reported; /* with --now: maps each reported key to its fingerprint */
 	uint64_t changes_left; /* until --count is reached */
 	struct key_retries retries;
 };
@@ -80,9 +81,15 @@ static uint64_t retry_wait_ms(const struct watch_context *w)
 	return due_ms == UINT64_MAX ? UINT64_MAX : num_max(due_ms, now_ms + WAIT_MIN_MS) - now_ms;
 }
 
+/* Hash a key's revision and value. A restored or new store can reuse the revision. */
+static uintptr_t fingerprint_of(const struct kv_item *item)
+{
+	return (uintptr_t)xxh3(item->value, item->mod_revision);
+}
+
 /*
- * Report one change, unless --count has been reached. With --now, also remember the key's revision,
- * or forget a deleted key, so that a later resynchronization can tell what has changed.
+ * Report one change, unless --count has been reached. With --now, also remember the key's
+ * fingerprint, or forget a deleted key, so that a resynchronization can tell what has changed.
  */
 static enum exit_code report_event(struct watch_context *w, const struct kv_event *event)
 {
@@ -97,7 +104,7 @@ static enum exit_code report_event(struct watch_context *w, const struct kv_even
 			tree_remove(&w->reported, node);
 	} else if (w->config->starts_now) {
 		node = tree_add(&w->reported, event->item.key);
-		node->value = (void *)(uintptr_t)event->item.mod_revision;
+		node->value = (void *)fingerprint_of(&event->item);
 	}
 	key_retries_remove(&w->retries, event->item.key); /* this change supersedes a failed one */
 	return deliver(w, event);
@@ -125,10 +132,10 @@ static enum exit_code report_missing(struct watch_context *w, const struct tree 
 	return code;
 }
 
-/* Return whether this revision of a key has been reported. node is the key's entry, or NULL. */
+/* Return whether this version of a key has been reported. node is the key's entry, or NULL. */
 static bool is_reported_at(const struct tree_node *node, const struct kv_item *item)
 {
-	return node != NULL && (uintptr_t)node->value == item->mod_revision;
+	return node != NULL && (uintptr_t)node->value == fingerprint_of(item);
 }
 
 /*
