@@ -244,6 +244,11 @@ has_no_unfinished()
 	run_tool tpc-coord outcome --log log paid
 	assert_status 0
 	assert_output_is $'paid\tcommitted\t-'
+	for decision in abort commit; do
+		run_tool tpc-coord resolve --log log --reason test paid "$decision"
+		assert_status 1
+		assert_stderr_has 'the decision belongs to the store'
+	done
 }
 
 @test "tpc-coord --store: a commit without PostgreSQL can be repeated in its namespace" {
