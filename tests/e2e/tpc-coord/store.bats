@@ -249,6 +249,10 @@ has_no_unfinished()
 		assert_status 1
 		assert_stderr_has 'the decision belongs to the store'
 	done
+	start_serve --store "$store_url" --log log
+	run_tool tpc-coord abort --log log paid
+	assert_status 120
+	assert_stderr_has 'tpc-coord outcome'
 }
 
 @test "tpc-coord --store: a commit without PostgreSQL can be repeated in its namespace" {

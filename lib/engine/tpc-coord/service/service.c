@@ -527,6 +527,12 @@ static void reply_from_log(struct request *req, const struct txn_entry *known)
 	buf_release(&names);
 }
 
+/* Return whether the transaction has freed its name in a store, where any host can take it. */
+static bool is_name_free_in_store(const struct txn_entry *t)
+{
+	return t->is_released && t->description.is_named && t->description.store.len > 0;
+}
+
 /*
  * Answer a request from the other logs in the directory, because an earlier server may have used
  * one of them. `released` is NULL, or an aborted transaction in this server's log that has freed
@@ -552,7 +558,12 @@ static void answer_from_other_log(struct request *req, const char *gid,
 		else if (known != NULL && txn_entry_rank(known) < txn_entry_rank(released))
 			known = released; /* the other log has only an older attempt */
 	}
-	if (known != NULL)
+	if (known != NULL && req->message.kind == TXN_REQUEST_ABORT && is_name_free_in_store(known))
+		refuse_with_hint(req, EXIT_UNKNOWN,
+				 "this host's attempt was rolled back, but another host may have "
+				 "used the name",
+				 "run tpc-coord outcome with the same --log, which asks the store");
+	else if (known != NULL)
 		reply_from_log(req, known);
 	else if (peek_result == 0 || peek_result == -ENOENT)
 		refuse(req, EXIT_NO_INPUT, "no such transaction");
