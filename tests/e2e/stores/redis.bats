@@ -371,7 +371,7 @@ prepare_tls()
 	assert_keeps_failing 69 'it is not a sentinel' "$STORE?sentinel=holdfast"
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "sentinels have their own login, and use TLS with rediss://" {
 	prepare_tls
 	tls+=('tls-auth-clients no')

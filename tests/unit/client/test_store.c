@@ -185,6 +185,37 @@ static void test_store__a_write_is_denied_if_authentication_yields_no_token(void
 	assert_int_equal(server_end(&server), 2);
 }
 
+static void test_store__a_watch_is_denied_if_its_login_is(void **state)
+{
+	struct store_watch_options options = { .keys.key = SPAN_LITERAL("a") };
+	struct http_server_child server = server_start("nn");
+	struct store_watch *w;
+	struct store *s;
+	struct err err;
+
+	(void)state;
+	assert_int_equal(setenv("HOLDFAST_USER", "ann:secret", 1), 0);
+	s = open_store(server.url);
+	assert_int_equal(store_watch_open(s, &options, &w, &err), STORE_DENIED);
+	store_free(s);
+	assert_int_equal(unsetenv("HOLDFAST_USER"), 0);
+	assert_int_equal(server_end(&server), 2);
+}
+
+static void test_store__only_a_successful_request_gives_exit_status_0(void **state)
+{
+	static const enum exit_code codes[] = {
+		[STORE_DONE] = EXIT_YES,        [STORE_REFUSED] = EXIT_NO,
+		[STORE_DENIED] = EXIT_DENIED,   [STORE_FULL] = EXIT_IO,
+		[STORE_LOST] = EXIT_IO,         [STORE_UNAVAILABLE] = EXIT_UNAVAILABLE,
+		[STORE_UNKNOWN] = EXIT_UNKNOWN,
+	};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_COUNT(codes); i++)
+		assert_int_equal(store_exit((enum store_result)i), codes[i]);
+}
+
 static void test_store__an_invalid_url_is_rejected(void **state)
 {
 	static const char *const urls[] = {

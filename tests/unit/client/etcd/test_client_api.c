@@ -170,6 +170,10 @@ static void test_client_api__errors_are_classified_by_whether_the_write_may_appl
 		/* STORE_REFUSED would suggest that the key does not exist. */
 		{ "Forbidden", 403, STORE_UNAVAILABLE, false, KV_OK },
 		{ "Not Allowed", 405, STORE_UNAVAILABLE, false, KV_OK },
+		/* nginx refuses a client certificate only after the handshake. */
+		{ "<h1>No required SSL certificate was sent</h1>", 400, STORE_DENIED, false,
+		  KV_OK },
+		{ "<h1>The SSL certificate error</h1>", 400, STORE_DENIED, false, KV_OK },
 		{ "Payload Too Large", 413, STORE_REFUSED, false, KV_ERR_REQUEST_TOO_LARGE },
 		{ "<html>", 502, STORE_UNKNOWN, false, KV_OK },
 		/* The request was executed, but its response could not be sent. */

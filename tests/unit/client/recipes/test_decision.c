@@ -177,6 +177,38 @@ static void test_decision__a_name_belongs_to_one_coordinator(void **state)
 	close_world(&w);
 }
 
+static void make_repeatable(struct example *e)
+{
+	uint8_t copy[sizeof(e->room)];
+	struct wire_writer w = wire_writer(e->room, sizeof(e->room));
+	struct txn_description d;
+
+	memcpy(copy, e->room, e->txn.description.len);
+	assert_int_equal(txn_description_read(span_of(copy, e->txn.description.len), &d), 0);
+	d.is_repeatable = true;
+	txn_description_write(&w, &d);
+	assert_int_equal(wire_end(&w), 0);
+}
+
+static void test_decision__a_repeatable_name_is_released_only_after_an_abort(void **state)
+{
+	(void)state;
+	for (int is_commit = 0; is_commit < 2; is_commit++) {
+		struct world w = open_world();
+		struct example a;
+
+		describe(&a, 1, "a", "");
+		make_repeatable(&a);
+		assert_true(begin(&w, &a));
+		assert_int_equal(decide(&w, &a, is_commit), is_commit);
+		end(&w, &a,
+		    (struct decision_outcome){ .is_commit = is_commit, .releases_name = true });
+		assert_int_equal(owner_of(&w, "a"), is_commit ? 1 : 0);
+		assert_int_equal(decide(&w, &a, false), is_commit);
+		close_world(&w);
+	}
+}
+
 static void test_decision__ended_transactions_are_retained_under_a_shared_lease(void **state)
 {
 	struct world w = open_world();

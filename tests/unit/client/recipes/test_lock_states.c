@@ -21,6 +21,7 @@ static struct {
 	unsigned programs; /* number of programs that have run */
 	enum store_result watch_result;
 	uint64_t paused_ms, watched_ms;
+	struct lock *rival; /* for run_before_rival */
 } world;
 
 int poll(struct pollfd *fds, nfds_t count, int timeout_ms)
@@ -407,6 +408,20 @@ static void test_lock_states__only_a_held_lock_can_be_detached(void **state)
 	end();
 }
 
+static void test_lock_states__a_stuck_holder_does_not_recreate_a_deleted_entry(void **state)
+{
+	struct lock l;
+
+	(void)state;
+	begin();
+	assert_int_equal(enter(&l, &exclusive), LOCK_HELD);
+	delete_key(&l.parts[0].key);
+	assert_int_equal(lock_report_stuck(&l, "sudo", NULL), STORE_DONE);
+	assert_int_equal(count_entries("a", LOCK_STUCK), 0);
+	leave(&l);
+	end();
+}
+
 static uint64_t acquire_slot(struct lock *l)
 {
 	uint64_t slot;
@@ -441,6 +456,33 @@ static void test_lock_states__a_slot_is_reused_and_only_a_failure_leaves_a_marke
 	leave(&l[1]);
 	leave(&l[2]);
 	assert_int_equal(count_entries("a", LOCK_RUNS), 2);
+	end();
+}
+
+/* Run a program, and then let world.rival take the first slot. */
+static enum store_result run_before_rival(struct store *s, const struct kv_program *program,
+					  struct kv_reply *reply, struct err *err)
+{
+	enum store_result result = world.real->run(s, program, reply, err);
+
+	world.faulty.run = faulty_run;
+	assert_int_equal(acquire_slot(world.rival), 0);
+	return result;
+}
+
+static void test_lock_states__holders_that_find_the_same_slot_free_get_different_ones(void **state)
+{
+	struct lock l, rival;
+
+	(void)state;
+	begin();
+	assert_int_equal(enter(&l, &two_slots), LOCK_HELD);
+	assert_int_equal(enter(&rival, &two_slots), LOCK_HELD);
+	world.rival = &rival;
+	world.faulty.run = run_before_rival;
+	assert_int_equal(acquire_slot(&l), 1);
+	leave(&l);
+	leave(&rival);
 	end();
 }
 

@@ -120,6 +120,29 @@ static void test_request_record__a_run_by_another_client_is_not_claimed(void **s
 	close_world(&w);
 }
 
+static void test_request_record__requests_with_the_same_guard_exclude_each_other(void **state)
+{
+	struct request_record other;
+	struct lease lease;
+	struct world w;
+	bool is_ours;
+
+	(void)state;
+	open_world(&w, false);
+	assert_int_equal(lease_grant(&lease, &w.lossy.store, STORE_NOBODY, LEASE_S, NULL),
+			 STORE_DONE);
+	request_record_init(&other, &w.lossy.store, "test", "other");
+	buf_add_str(&other.guard_key, "guard");
+	buf_add_str(&w.record.guard_key, "guard");
+	assert_int_equal(request_record_read(&other, false), STORE_DONE);
+	assert_false(other.is_barred);
+	start(&w);
+	assert_int_equal(request_record_start(&other, 1, &lease, &is_ours), STORE_DONE);
+	assert_false(is_ours);
+	request_record_release(&other);
+	close_world(&w);
+}
+
 static void test_request_record__an_unresponsive_store_gives_an_unknown_outcome(void **state)
 {
 	struct world w;
