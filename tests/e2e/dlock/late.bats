@@ -59,3 +59,10 @@ teardown()
 	late_deliver
 	run -1 dlock who job
 }
+
+@test "dlock: if every request for the lock loses its response, nothing runs, with status 69" {
+	late_rule lose request_put 0 1000000
+	run -69 dlock -s "$late_url" --store-timeout 1m -n job -- touch ran
+	assert_output_has 'the command was not run'
+	[ ! -e ran ]
+}

@@ -389,3 +389,13 @@ print(subprocess.call(sys.argv[1:], close_fds=False), file=open("end", "w"))' \
 		-e inject=fsync,fdatasync:error=EIO dlock guard state/seen 5 -- touch ran
 	[ ! -e ran ]
 }
+
+@test "dlock: guard runs nothing unless its token is durable, even if the file already has it" {
+	needs_strace
+	dlock guard seen 5 -- true
+	for token in 5 6; do
+		run -74 strace -o trace -P "$(realpath seen)" -e trace=fsync,fdatasync \
+			-e inject=fsync,fdatasync:error=EIO dlock guard seen "$token" -- touch ran
+	done
+	[ ! -e ran ]
+}
