@@ -105,6 +105,17 @@ is_renewed()
 	run ! grep 'terminated at' log
 }
 
+# bats test_tags=slow,ci
+@test "once try: the status is 120 if a process could not be terminated" {
+	"${AS_USER[@]}" once try --retries 1 -- ./job 2>log 3>&- &
+	caller=$!
+	wait_until 60 test -s pid
+	kill -TERM "$caller"
+	wait_until 60 grep 'cannot terminate sh (' log
+	echo >&8
+	assert_job_status "$caller" 120
+}
+
 # bats test_tags=slow
 @test "rpc: a call whose process cannot be terminated is not reported as terminated" {
 	printf '%s\n' '[method job]' "command = $PWD/job" 'allow = user:root' >rpc.conf

@@ -83,6 +83,13 @@ start_call()
 	assert_equal "$(once steps k | cut -f 2)" failed
 }
 
+@test "the root file system is flushed on its own, because sync(2) may wait for a dead mount" {
+	needs_strace
+	rm hung
+	env -u LD_PRELOAD strace -f -y -o trace -e trace=syncfs once k -- true
+	grep 'syncfs([0-9]*</>' trace
+}
+
 @test "steps inherit --no-sync, and a later call may omit it" {
 	echo 'once step a -- once step inner -- echo ran; once step b -- false' >runbook
 	run -1 once --no-sync k -- sh -e runbook

@@ -154,6 +154,31 @@ load ../../lib/runbook
 	effects_are
 }
 
+# bats test_tags=ci
+@test "outages: the status is 120 if Ctrl-C ends the wait for the store after the script's exit" {
+	any_store_start paxosd
+	mkfifo keys stopped
+	exec 7<>keys
+	cat >stop <<-'END'
+		setsid once step a -c 'touch began; cat stopped' &
+		await test -e began
+		echo $$ >script.pid
+	END
+	env --default-signal=INT script -qec \
+		'exec once --no-sync --store-timeout 1s --wait 1h k -- bash stop' \
+		/dev/null <keys >screen 3>&- &
+	run_pid=$!
+	wait_until 60 test -s script.pid
+	wait_until 60 has_exited script.pid
+	any_store_kill
+	: >stopped
+	wait_until 60 grep -q 'stop and start it in one step' screen
+	wait_until 60 sh -c 'printf "\3" >keys; grep -q "k: the command exited" screen' ||
+		fail "$(<screen)"
+	assert_job_status "$run_pid" 120
+	grep 'k: the command exited .* could not be stored' screen
+}
+
 @test "outages: one Ctrl-C and its forwarded copy do not end the wait to record a step" {
 	any_store_start paxosd
 	mapfile -d '' -t server <"/proc/$store_pid/cmdline"

@@ -291,3 +291,9 @@ with_replaced_input()
 		-e inject=fsync,fdatasync:error=EIO once try -o out/file -- echo new </dev/null
 	assert_output_has 'cannot replace out/file'
 }
+
+@test "once try -o: the new file is synced before the directory is locked" {
+	needs_strace
+	strace -o trace -e trace=fsync,fdatasync,flock once try -o out/file -- echo new </dev/null
+	grep -B 1 'flock(.*LOCK_EX' trace | grep 'sync('
+}
