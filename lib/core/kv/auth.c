@@ -441,11 +441,8 @@ static void require_sorts_last(const struct tree *tree, struct span name, struct
 static void require_last_permission(const struct kv_auth *auth, const struct kv_auth_change *change,
 				    uint32_t count, struct wire *w)
 {
-	const struct kv_role *role;
+	const struct kv_role *role = tree_find(&auth->roles, change->role)->value;
 
-	if (wire_error(w) < 0)
-		return;
-	role = tree_find(&auth->roles, change->role)->value;
 	if (role->count != count ||
 	    !span_equal(role->permissions[count - 1].keys.key, change->keys.key) ||
 	    !span_equal(role->permissions[count - 1].keys.end, change->keys.end))

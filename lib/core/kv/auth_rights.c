@@ -105,8 +105,8 @@ bool kv_auth_may(const struct kv *kv, const struct kv_caller *caller, enum kv_ac
 }
 
 /*
- * Return the lease's last key, or an empty span if it has none. kv->attached is sorted by lease ID
- * and key, so that key's entry precedes the first entry of any higher ID.
+ * Return the last key of a lease that has keys. kv->attached is sorted by lease ID and key, so that
+ * key's entry precedes the first entry of any higher ID.
  */
 static struct span last_attached(const struct kv *kv, uint64_t lease)
 {
@@ -116,8 +116,7 @@ static struct span last_attached(const struct kv *kv, uint64_t lease)
 					 : tree_first_from(&kv->attached, kv_number_span(&next_id));
 	struct tree_node *last = next == NULL ? tree_last(&kv->attached) : tree_prev(next);
 
-	if (last == NULL || !span_starts(tree_key(last), kv_number_span(&id)))
-		return SPAN_LITERAL("");
+	assert(last != NULL && span_starts(tree_key(last), kv_number_span(&id)));
 	return span_from(tree_key(last), sizeof(id));
 }
 
