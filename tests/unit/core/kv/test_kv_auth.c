@@ -3,6 +3,7 @@
  */
 #include "core/kv/auth.h"
 
+#include "codec/wire_buf.h"
 #include "core/kv/limit.h"
 #include "core/kv/snapshot.h"
 
@@ -327,5 +328,84 @@ static void test_kv_auth__every_lease_of_a_transaction_is_checked(void **state)
 	assert_int_equal(put_as(&s, "root", "x", 7), KV_OK);
 	assert_false(kv_auth_may_entry(s.kv, &entry, &denial));
 	assert_int_equal(denial.lease, 7);
+	ops[2].put.lease = 8;
+	assert_true(kv_auth_may_entry(s.kv, &entry, &denial));
+	kvs_release(&s);
+}
+
+static void test_kv_auth__a_read_in_a_transaction_needs_the_permission_to_read(void **state)
+{
+	struct kv_op ops[] = { kvs_txn_op(0, 1, 0),
+			       { .type = KV_OP_RANGE, .range.keys = keys_of("a", "c") } };
+	struct kv_entry entry = { .type = KV_ENTRY_WRITE,
+				  .caller = caller_u,
+				  .program = { .ops = ops, .op_count = 2 } };
+	struct kvs s = open_auth();
+	struct kv_denial denial;
+
+	(void)state;
+	grant(&s, "a", "c", KV_ACCESS_WRITE);
+	grant(&s, "a", "b", KV_ACCESS_READ); /* only a part of the range */
+	assert_false(kv_auth_may_entry(s.kv, &entry, &denial));
+	grant(&s, "b", "c", KV_ACCESS_READ);
+	assert_true(kv_auth_may_entry(s.kv, &entry, &denial));
+	kvs_release(&s);
+}
+
+static void test_kv_auth__a_writer_of_all_its_keys_may_revoke_a_lease(void **state)
+{
+	struct kv_entry revoke = { .type = KV_ENTRY_LEASE_REVOKE, .lease = 7, .caller = caller_u };
+	struct kvs s = open_auth();
+
+	(void)state;
+	grant(&s, "a", "b", KV_ACCESS_WRITE);
+	kvs_apply(&s, (struct kv_entry){ .type = KV_ENTRY_LEASE_GRANT, .lease = 7, .ttl_s = 9 });
+	assert_int_equal(put_as(&s, "root", "a", 7), KV_OK);
+	assert_int_equal(kvs_apply(&s, revoke), KV_OK);
+	kvs_release(&s);
+}
+
+/* Its snapshots would omit the key, so a restarted member would differ from the others. */
+static void test_kv_auth__a_store_that_never_had_users_gets_no_signing_key(void **state)
+{
+	struct kvs s = kvs_new();
+
+	(void)state;
+	kv_auth_set_secret(s.kv, SPAN_LITERAL("key"));
+	assert_int_equal(kv_auth(s.kv)->secret.len, 0);
+	kvs_release(&s);
+}
+
+/* Encode auth, and return whether it can be decoded without its last missing_bytes. */
+static bool is_decodable(const struct kv_auth *auth, size_t missing_bytes)
+{
+	struct buf bytes = BUF_INIT(1024);
+	struct wire_writer writer = wire_buf(&bytes);
+	struct kv *kv = kv_new();
+	struct wire reader;
+	bool is_valid;
+
+	kv_auth_encode(auth, &writer);
+	assert_int_equal(wire_end(&writer), 0);
+	reader = wire_reader(span_of(bytes.data, bytes.size - missing_bytes));
+	is_valid = kv_auth_decode(kv, &reader);
+	kv_free(kv);
+	buf_release(&bytes);
+	return is_valid;
+}
+
+static void test_kv_auth__malformed_users_and_roles_are_not_restored(void **state)
+{
+	struct kvs s = open_auth();
+	struct kv_auth auth;
+
+	(void)state;
+	grant(&s, "a", "c", KV_ACCESS_READ);
+	grant(&s, "x", "", KV_ACCESS_BOTH);
+	auth = *kv_auth(s.kv);
+	for (size_t missing_bytes = 0; missing_bytes <= auth.bytes; missing_bytes++)
+		assert_int_equal(is_decodable(&auth, missing_bytes), missing_bytes == 0);
+	auth.revision = 0;
+	assert_false(is_decodable(&auth, 0));
 	kvs_release(&s);
 }

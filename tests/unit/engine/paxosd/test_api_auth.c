@@ -107,13 +107,13 @@ static uint64_t in_hours(int64_t hours)
 }
 
 /* Sign a token for u with the cluster's key, as another member or a thief of that key could. */
-static const char *token_until(uint64_t end_ms)
+static char *token_with_expiry(const char *expiry)
 {
 	static char token[1024];
 	struct hmac *h = hmac_new(kv_auth(host.kv)->secret);
 	uint8_t sum[HMAC_BYTES];
-	int size = snprintf(token, sizeof(token), "75.%" PRIu64 ".%" PRIu64 ".",
-			    kv_auth_user(host.kv, SPAN_LITERAL("u"))->since, end_ms);
+	int size = snprintf(token, sizeof(token), "75.%" PRIu64 ".%s.",
+			    kv_auth_user(host.kv, SPAN_LITERAL("u"))->since, expiry);
 
 	hmac_add(h, span_of(token, (size_t)size - 1));
 	hmac_end(h, sum);
@@ -121,6 +121,14 @@ static const char *token_until(uint64_t end_ms)
 	hex_encode(span_of(sum, sizeof(sum)), token + size);
 	token[(size_t)size + 2 * sizeof(sum)] = '\0';
 	return token;
+}
+
+static char *token_until(uint64_t end_ms)
+{
+	char expiry[32];
+
+	(void)snprintf(expiry, sizeof(expiry), "%" PRIu64, end_ms);
+	return token_with_expiry(expiry);
 }
 
 static void expect_accepted(const char *token)
@@ -148,6 +156,45 @@ static void test_api_auth__a_token_with_an_excessive_lifetime_is_rejected(void *
 	open_with_users();
 	expect_rejected(token_until(in_hours(49)));
 	expect_rejected(token_until(UINT64_MAX));
+	close_api();
+}
+
+static void test_api_auth__a_malformed_token_is_rejected(void **state)
+{
+	static const char *const suffixes[] = { ".0", "0", "00" };
+	char token[4096];
+
+	(void)state;
+	open_with_users();
+	for (size_t i = 0; i < ARRAY_COUNT(suffixes); i++) {
+		(void)snprintf(token, sizeof(token), "%s%s", user_token, suffixes[i]);
+		expect_rejected(token);
+	}
+	for (int size = 1; user_token[size] != '\0'; size++) {
+		(void)snprintf(token, sizeof(token), "%.*s", size, user_token);
+		expect_rejected(token);
+	}
+	(void)snprintf(token, sizeof(token), "%02000d%s", 0, user_token); /* too long a name */
+	expect_rejected(token);
+	/* A renewal accepts any expiry, but it must be a number. */
+	ask_as(token_with_expiry("never"), "/v3/lease/keepalive", "{\"ID\":7}", 401, NO_TOKEN);
+	/* Invalid digits match no byte. So many signatures almost certainly end in every byte. */
+	for (uint64_t i = 0; i < 2000; i++) {
+		char *damaged = token_until(in_hours(1) + i);
+
+		damaged[strlen(damaged) - 1] = 'x';
+		expect_rejected(damaged);
+	}
+	close_api();
+}
+
+/* A backup has no signing key. */
+static void test_api_auth__no_token_is_valid_without_a_signing_key(void **state)
+{
+	(void)state;
+	open_with_users();
+	kv_auth_set_secret(host.kv, SPAN_LITERAL(""));
+	expect_rejected(token_until(in_hours(1)));
 	close_api();
 }
 
@@ -902,6 +949,52 @@ static void test_api_auth__a_refusal_is_logged_even_if_its_client_disconnects(vo
 		host_pass(3000); /* the time in which a client without credentials may log in */
 		assert_string_equal(host.audited, cases[i][1]);
 	}
+	close_api();
+}
+
+static void test_api_auth__a_login_excuses_an_anonymous_request_of_its_own_host(void **state)
+{
+	static const char *const cases[][2] = {
+		{ "192.0.2.1:2", "" },
+		{ "192.0.2.2:1", "failure|request without credentials||/kv/put" },
+	};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+		open_with_users();
+		host_pass(3000);
+		host_set_client("192.0.2.1:1");
+		ask("/v3/kv/put", "{\"key\":\"YQ==\"}", 400, NOBODY);
+		host_set_client(cases[i][0]);
+		log_in("u", user_token);
+		host.audited[0] = '\0';
+		host_pass(3000);
+		assert_string_equal(host.audited, cases[i][1]);
+		close_api();
+	}
+}
+
+static void test_api_auth__other_errors_are_not_logged_as_refusals(void **state)
+{
+	(void)state;
+	open_with_users();
+	host.audited[0] = '\0';
+	ask_as(user_token, "/v3/kv/put", "{\"key\":\"YQ==\",\"lease\":7}", 404,
+	       ERROR("etcdserver: requested lease not found", "5"));
+	assert_string_equal(host.audited, "");
+	close_api();
+}
+
+static void test_api_auth__the_audit_log_is_optional(void **state)
+{
+	(void)state;
+	open_with_users();
+	api_free(api);
+	host.hook_count = host.timer_count = 0;
+	api = api_new(&(struct api_config){ .audit = NULL });
+	host.audited[0] = '\0';
+	ask_as(user_token, "/v3/kv/put", "{\"key\":\"Yg==\"}", 403, DENIED);
+	assert_string_equal(host.audited, "");
 	close_api();
 }
 
