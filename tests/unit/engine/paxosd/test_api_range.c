@@ -281,3 +281,27 @@ static void test_api_range__keys_beyond_the_limit_are_counted(void **state)
 	buf_release(&wanted);
 	close_api();
 }
+
+static void expect_written(void *arg, enum replica_result result, const struct kv_reply *reply)
+{
+	(void)arg;
+	assert_int_equal(result, REPLICA_DONE);
+	assert_int_equal(reply->error, KV_OK);
+}
+
+static void test_api_range__a_range_too_large_for_one_entry_is_deleted_in_several(void **state)
+{
+	char key[8] = "";
+	struct kv_op op = { .type = KV_OP_PUT, .put.key = span_of(key, sizeof(key)) };
+	struct kv_entry entry = { .type = KV_ENTRY_WRITE,
+				  .program = { .ops = &op, .op_count = 1 } };
+
+	(void)state;
+	open_api();
+	for (int i = 0; i < 140000; i++) { /* the budget suffices for 131072 keys */
+		(void)snprintf(key, sizeof(key), "%d", i);
+		replica_write(NULL, &entry, 0, expect_written, NULL);
+	}
+	ask("/v3/kv/deleterange", all_keys, 200, "{" HEADER("140003") ",\"deleted\":\"140000\"}");
+	close_api();
+}
