@@ -65,14 +65,15 @@ set_aside_count()
 	done
 }
 
-@test "local repair: the directory is synced before the first rename, and before each main file's" {
+@test "local repair: the directory is synced before the first rename, and around each main file's" {
 	needs_strace
 	damage
 	strace -y -o trace -e 'trace=/^rename,fsync,fdatasync' dcount get --new-store n
 	order=$(sed -nE 's|^fsync.*/z>.*|directory|p; s|^fdatasync.*/s.db-made>.*|marker|p
+		s|^fdatasync.*/s.db-repair-wal>.*|new|p
 		s|^rename[^"]*"[^"]*s.db(-repair)?",.*|main|p; s|^rename.*|other|p' trace | xargs)
-	[[ $order = *'directory marker other other directory main '*' other directory main '* ]] ||
-		fail "$order"
+	move='other other directory main directory'
+	[[ $order = *"new directory marker $move $move marker"* ]] || fail "$order"
 }
 
 @test "local repair: calls are refused after a repair has run out of space" {

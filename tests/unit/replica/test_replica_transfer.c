@@ -7,6 +7,8 @@
 #include <errno.h>
 #include <glob.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "codec/wire.h"
@@ -39,6 +41,23 @@ struct transfer {
 	uint64_t held_until_ms;
 	bool was_cut;
 };
+
+static _Atomic bool fails_download_sync;
+
+/* This overrides the function of the C library, to fail one sync of a downloaded snapshot. */
+int fsync(int fd)
+{
+	char name[32], target[UNIT_PATH_BYTES + 64] = "";
+
+	(void)snprintf(name, sizeof(name), "/proc/self/fd/%d", fd);
+	if (fails_download_sync && readlink(name, target, sizeof(target) - 1) > 0 &&
+	    strstr(target, ".part") != NULL) {
+		fails_download_sync = false;
+		errno = EIO;
+		return -1;
+	}
+	return (int)syscall(SYS_fsync, fd);
+}
 
 static void written(void *arg, enum replica_result result, const struct kv_reply *reply)
 {
@@ -207,6 +226,25 @@ static bool has_caught_up(struct replicas *c)
 	replica_status(c->members[0].replica, &first);
 	replica_status(c->members[AWAY].replica, &away);
 	return away.applied >= first.applied;
+}
+
+static void test_replica_transfer__a_download_that_cannot_be_synced_is_repeated(void **state)
+{
+	struct replicas c = { .config.snapshot_log_bytes = 1 << 17 };
+	struct transfer t = { 0 };
+
+	(void)state;
+	replicas_make(&c, "raft", 3);
+	c.user = &t;
+	put(&c, "first", SPAN_LITERAL("value"));
+	replicas_stop(&c, AWAY);
+	fill(&c);
+	replicas_until(&c, is_still);
+	fails_download_sync = true;
+	assert_int_equal(replicas_start(&c, AWAY, NULL), 0);
+	replicas_until(&c, has_caught_up);
+	assert_false(fails_download_sync);
+	replicas_end(&c);
 }
 
 static uint64_t leader_snapshot_index(struct replicas *c)

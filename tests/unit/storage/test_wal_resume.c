@@ -82,8 +82,10 @@ static void test_wal_resume__a_reopened_log_knows_which_records_are_durable(void
 
 		assert_int_equal(wal_append(wal, &record, 1), 0);
 		/* A new segment is named only by a sync. */
+		directory_syncs = 0;
 		if (i % 3 == 0 || wal_bytes(wal) != bytes)
 			synced = sync_log(wal);
+		assert_true(wal_bytes(wal) == bytes || directory_syncs > 0);
 		if (i % 7 != 0)
 			continue;
 		wal_close(wal);
@@ -110,6 +112,26 @@ static void test_wal_resume__a_log_that_is_not_resumed_is_synced_when_it_opens(v
 	file_syncs = directory_syncs = 0;
 	assert_int_equal(wal_open(&wal, &config, &report, NULL), 0);
 	assert_true(file_syncs > 0 && directory_syncs > 0);
+	wal_close(wal);
+	unit_dir_remove(&dir);
+}
+
+/* Otherwise, the first records in that segment would wait until all its zeros are written. */
+static void test_wal_resume__maintenance_syncs_the_next_segment(void **state)
+{
+	struct wal_record record = { .type = WAL_ENTRY, .kind = 1, .body = span_str("body") };
+	struct unit_dir dir = unit_dir_make_fast();
+	struct wal_maintenance chore;
+	size_t seen;
+	struct wal *wal = open_log(&dir, &seen);
+
+	(void)state;
+	for (record.index = 1; !wal_maintenance_start(wal, &chore); record.index++)
+		assert_int_equal(wal_append(wal, &record, 1), 0);
+	file_syncs = 0;
+	wal_maintenance_run(&chore);
+	wal_maintenance_end(wal, &chore);
+	assert_int_equal(file_syncs, 1);
 	wal_close(wal);
 	unit_dir_remove(&dir);
 }
