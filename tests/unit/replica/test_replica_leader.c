@@ -4,6 +4,8 @@
  */
 #include "replica/replica.h"
 
+#include <errno.h>
+
 #include "replica/log.h"
 #include "replica/transfer.h"
 
@@ -300,4 +302,19 @@ static void test_replica_leader__a_write_that_is_proposed_again_gets_its_own_bod
 	assert_int_equal(count, 2);
 	assert_true(bodies[0] != bodies[1]);
 	replicas_end(&w.cluster);
+}
+
+static void test_replica_leader__a_follower_refuses_to_move_the_leadership(void **state)
+{
+	struct replicas c = { 0 };
+	struct replica_status status;
+
+	(void)state;
+	replicas_make(&c, "raft", 3);
+	for (uint32_t i = 0; i < c.count; i++) {
+		replica_status(c.members[i].replica, &status);
+		if (status.leader != i + 1)
+			assert_int_equal(replica_move_leader(c.members[i].replica, 1), -EPERM);
+	}
+	replicas_end(&c);
 }
