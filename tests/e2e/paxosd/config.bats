@@ -329,7 +329,7 @@ exits_with()
 	grep 'has lost its data directory' two.log
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "paxosd.conf: a lost member exits for good, and does not take the place of a new one" {
 	start --data d --listen-peer 127.0.0.1:0 -n a
 	paxosctl member add -t 1m b 203.0.113.201:2380

@@ -263,6 +263,7 @@ clients_find()
 	done
 }
 
+# bats test_tags=slow,ci
 @test "members: a removed member waits for its disk until the second signal" {
 	compile_preload bad_disk
 	choose_net
