@@ -143,3 +143,16 @@ load ../../lib/rpc
 		-e inject=getdents64:error=EIO tpc-coord orphans --log decisions "file:$PWD/site"
 	assert_status 3
 }
+
+@test "tpc-coord: run --id fails if it cannot read a source, and file-hook if it cannot list" {
+	strace -o trace true 2>/dev/null || skip 'needs ptrace'
+	mkdir -p site/.tpc
+	echo text >page
+	printf 'site file:site\n\tput page page\n' >plan
+	ASAN_OPTIONS=detect_leaks=0 run_tool strace -f -o trace -P "$PWD/page" \
+		-e inject=read,pread64:error=EIO tpc-coord run --log decisions --id x plan
+	assert_status 74
+	ASAN_OPTIONS=detect_leaks=0 run_tool strace -f -o trace -P "$PWD/site/.tpc" \
+		-e inject=getdents64:error=EIO tpc-coord file-hook site list
+	assert_status 75
+}

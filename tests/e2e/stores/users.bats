@@ -204,6 +204,7 @@ replicate()
 	[[ $output = *undecided*aborted* && $stderr = *'recovering although the store can lose'* ]]
 }
 
+# bats test_tags=ci
 @test "users: tpc-coord refuses a Redis that syncs once a second, and a password in the URL" {
 	use redis 'appendfsync everysec'
 	echo 'ledger pg:port=1' >plan

@@ -168,3 +168,62 @@ rows()
 	call run blank.plan <<<''
 	assert_status 65
 }
+
+@test "tpc-coord: abort fails after a commit" {
+	begin
+	tpc-coord commit --log log t
+	call abort t
+	assert_status 1
+	assert_stderr_has 'already committed'
+}
+
+@test "tpc-coord: commit has an unknown outcome if serve dies before it replies" {
+	after_prepare "kill -KILL $server" hook exec:true work >plan
+	begin
+	call commit t
+	assert_status 120
+	assert_stderr_has 'the coordinator exited before it replied'
+	assert_output_is ''
+}
+
+@test "tpc-coord: begin and exec refuse an address or work that is too large" {
+	stop_serve # it would refuse them too
+	printf 'lite sqlite:%s\n' "$(printf 'dir/%.0s' {1..1020})db" >long
+	call begin long
+	assert_status 65
+	assert_stderr_has 'an address is too long'
+	call exec -f /dev/zero t lite
+	assert_status 65
+	assert_stderr_has 'the work is too large'
+}
+
+@test "tpc-coord: serve fails if it cannot create its socket" {
+	stop_serve
+	mkdir log/socket
+	call serve
+	assert_status 74
+}
+
+@test "tpc-coord: exec fails if it cannot decode the rows in the reply" {
+	begin
+	mkdir -m 700 relayed
+	# A row begins with its participant's name and its kind. This relay makes the kind invalid.
+	python3 - >ready 3>&- 4>&- <<-'END' &
+		import os, re, socket
+		listener, server = socket.socket(socket.AF_UNIX), socket.socket(socket.AF_UNIX)
+		listener.bind("relayed/socket")
+		listener.listen()
+		server.connect("log/socket")
+		print("ready", flush=True)
+		client = listener.accept()[0]
+		server.sendall(client.makefile("rb").read())
+		server.shutdown(socket.SHUT_WR)
+		version, fds, _, _ = socket.recv_fds(server, 1, 1)
+		rest = os.pread(fds[0], 65536, 0) if fds else server.makefile("rb").read()
+		client.sendall(version + re.sub(rb"(?s)\x05lite\0.", b"\x05lite\0\xff", rest))
+	END
+	wait_until 60 test -s ready
+	run_tool tpc-coord exec --log relayed t lite 'select 1'
+	assert_status 74
+	assert_stderr_has 'cannot decode the rows'
+}

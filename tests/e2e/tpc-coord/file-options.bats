@@ -209,6 +209,8 @@ needs_second_user()
 	refused 'sub/f: the directory is append-only' 'put sub/f source'
 	chattr -a +i app/sub
 	refused 'sub/d: the directory is immutable' 'mkdir sub/d'
+	chattr +a app/.tpc
+	refused '.tpc: the directory is append-only' 'put conf source'
 }
 
 @test "tpc-coord: a mount point or a read-only file system is a no vote" {
@@ -216,7 +218,7 @@ needs_second_user()
 	refused 'conf: the file is a mount point' 'put conf source'
 	umount app/conf
 	mount --bind -o ro app app
-	refused 'read-only file system' 'put conf source'
+	refused 'app/.tpc: read-only file system' 'put conf source'
 }
 
 @test "tpc-coord: another user's file in a sticky directory is a no vote" {
@@ -293,4 +295,26 @@ needs_second_user()
 	assert_stderr_has 'link: replacing a symbolic link with a regular file'
 	[ ! -L app/link ]
 	assert_equal "$(cat app/link app/conf)" $'new\nold'
+}
+
+@test "tpc-coord: put adds no readers in a directory that its group can write" {
+	chmod g+w app
+	chmod 600 source
+	refused 'readable by more users' 'put conf source'
+}
+
+@test "tpc-coord: put with owner= needs mode= to replace a file that has an ACL" {
+	setfacl -m "u:$UID:r" app/conf 2>/dev/null || skip 'needs ACLs'
+	refused 'has an ACL' "put conf source owner=$UID"
+	change "put conf source owner=$UID mode=600"
+	assert_status 0
+}
+
+@test "tpc-coord: a .tpc that its group can write is refused" {
+	mkdir -m 770 app/.tpc
+	refused 'not be writable by others' 'put conf source'
+}
+
+@test "tpc-coord: a new directory is not created without one of its files" {
+	refused 'no such file' 'mkdir new' 'put new/first source' 'put new/second missing'
 }

@@ -226,3 +226,11 @@ prepare_as_with_sudo()
 	done
 	assert_no_output ls log/calls
 }
+
+@test "tpc-coord: root checks before each call that no other user can change the hook" {
+	needs_root
+	echo 'chmod g+w hook; touch changed' >on-ship-prepare
+	hold_clock_until changed run_tool tpc-coord run --log log -t 0.5 plan
+	assert_stderr_has 'cannot trust the command'
+	assert_equal "$(ls seen)" ship.prepare
+}

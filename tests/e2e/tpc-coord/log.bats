@@ -256,6 +256,31 @@ leave_prepared()
 	[ "$(wc -l <calls)" -lt 30 ] || fail "$(sort calls | uniq -c)"
 }
 
+# bats test_tags=slow,ci
+@test "tpc-coord: serve still uses rollback-many after the hook could not be started" {
+	mv hook single
+	cat >hook <<-'END'
+		#!/bin/sh
+		echo "$1" >>calls
+		[ "$1" != list ] || ! rm once 2>/dev/null || chmod -x hook
+		exec ./single "$@"
+	END
+	chmod +x hook
+	HOOK_KILL=commit:one run_tool tpc-coord run --log log --id x plan
+	leave_prepared 50
+	mv state waiting
+	mkdir state
+	mv waiting/*.x state
+	tpc-coord recover --log log
+	mv waiting/* state
+	touch once
+	start_serve --log log 2>served
+	wait_until 60 grep -i 'permission denied' served
+	chmod +x hook
+	wait_until 60 grep rollback-many calls
+	stop_serve
+}
+
 # The outcome of transaction x depends on an SQLite file that has been deleted.
 @test "tpc-coord: resolve and forget work while serve is using the log" {
 	needs_strace

@@ -83,7 +83,7 @@ killed_at()
 	assert_equal "$(cat applied)" first
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "tpc-coord: no verb exits 0 during an unfinished rollback, and no attempt starts" {
 	killed_at prepare
 	echo '[ "$2" = "$(cat id)" ] || touch second-rollback; exit 1' >on-rollback
@@ -122,4 +122,83 @@ killed_at()
 	expect 0 forget --unfinished "$key"
 	expect 0 list
 	assert_output_is ''
+}
+
+@test "tpc-coord: outcome fails for an unknown name, and forget for a healthy transaction" {
+	killed_at commit
+	expect 66 outcome unknown
+	expect 1 forget "$key"
+	assert_stderr_has 'the transaction is unfinished'
+	expect 0 recover
+	expect 1 forget "$key"
+	assert_stderr_has 'nothing to forget'
+}
+
+@test "tpc-coord: resolve does not commit a dry run" {
+	echo 'cat >"prepared/$2"; echo "$2" >id; kill -KILL $PPID; exit 1' >on-prepare
+	expect 137 run --dry-run plan
+	expect 1 resolve --reason test --at exec:./hook "$(cat id)" commit
+	assert_stderr_has 'is a dry run'
+	[ ! -s applied ]
+}
+
+@test "tpc-coord: resolve does not commit an attempt that began after it checked the votes" {
+	echo 'cat >"prepared/$2"; kill -KILL $PPID; exit 1' >on-prepare
+	expect 137 run --id "$key" plan
+	echo 'kill -KILL $PPID; exit 1' >on-prepare
+	cat >on-list <<-END
+		rm on-list
+		ls prepared
+		tpc-coord run --log 'the log' --id $key plan >&2
+		exit 0
+	END
+	expect 1 resolve -t 10m --reason test "$key" commit
+	assert_stderr_has 'its latest attempt is not known to be prepared'
+	assert_output_is ''
+}
+
+@test "tpc-coord: resolve --at has an unknown outcome if it cannot list the branches" {
+	killed_at commit
+	echo 'exit 1' >on-list
+	expect 120 resolve --reason test --at exec:./hook "$(cat id)" commit
+	assert_stderr_has 'the list failed'
+}
+
+@test "tpc-coord: a participant is not retired while a transaction or serve may need it" {
+	killed_at prepare
+	expect 1 forget --participant exec:./hook
+	assert_stderr_has 'an unfinished transaction may need it'
+	expect 0 recover
+	touch "prepared/$(cat id)"
+	expect 1 forget --participant exec:./hook
+	assert_stderr_has 'it has prepared branches'
+	rm prepared/*
+	start_serve --log 'the log' 2>serve.log
+	expect 75 forget --participant exec:./hook
+	assert_stderr_has 'is in use'
+}
+
+# unsynced N STATUS VERB ARGUMENT...: expect this status if the Nth sync of the log fails. Opening a
+# log with an unfinished transaction takes one sync.
+unsynced()
+{
+	run_tool "$HOLDFAST_BUILD/tests/lib/fail_io" \
+		"$(dirname "$(realpath "$HOLDFAST_BIN/tpc-coord")")" "$(pwd -P)" \
+		'sync ./the log/*/log/*.wal' "$1" calls tpc-coord "$3" --log 'the log' "${@:4}"
+	[ "$status" != 125 ] || skip 'needs ptrace on x86-64'
+	assert_status "$2"
+}
+
+@test "tpc-coord: resolve and forget fail if they cannot sync the log" {
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
+	killed_at prepare
+	cp -a 'the log' saved
+	unsynced 2 120 resolve --reason test "$key" abort
+	assert_stderr_has 'cannot write the log'
+	rm -r 'the log'
+	mv saved 'the log'
+	unsynced 2 74 forget --unfinished "$key"
+	expect 0 recover
+	unsynced 1 74 forget --participant exec:./hook
+	assert_stderr_has 'cannot write the log'
 }

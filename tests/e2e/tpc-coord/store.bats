@@ -357,6 +357,9 @@ is_stopped()
 	has_no_unfinished
 	on other run --id abandoned plan
 	assert_status 0
+	on other recover
+	assert_status 65
+	assert_stderr_has 'mixed or abandoned'
 	for branch in $(tpc-coord orphans --list --log log | cut -f 1); do
 		case $branch in
 		*.0.abandoned) address=$pg_address ;;
@@ -545,4 +548,55 @@ is_sleeping()
 	assert_job_status "$late" 75
 	kill -TERM "$early"
 	assert_job_status "$early" 1
+}
+
+@test "tpc-coord --store: recover fails while a transaction is not due for takeover" {
+	DIE_BEFORE='COMMIT PREPARED' coordinator --timeout 1d
+	on other recover
+	assert_status 75
+	assert_stderr_has 'not due for takeover'
+	tpc-coord recover --log log
+	has 999 1001
+}
+
+@test "tpc-coord --store: a log does not answer for a name in another namespace" {
+	on log run --id move plan
+	assert_status 0
+	store_url="$store_url?namespace=staging" on log run --id move plan
+	assert_status 122
+	assert_stderr_has 'another namespace'
+}
+
+@test "tpc-coord --store: forget has an unknown outcome if the store does not confirm it" {
+	start_late_proxy "$store_url"
+	store_url=$late_url DIE_BEFORE='COMMIT PREPARED' coordinator --id abandoned
+	late_rule lose 'request_?[dD]elete' 0 1000
+	run_tool tpc-coord forget --unfinished --log log abandoned
+	late_reset
+	tpc-coord recover --log log
+	assert_status 120
+	has 999 1001
+}
+
+@test "tpc-coord --store: recover fails if it cannot find or commit a branch that has reappeared" {
+	local address=${pg_address/user=test/user=clerk} branch
+
+	pg 'create user clerk; grant all on account to clerk'
+	allow_participants "$address"
+	sed -i 's/user=test/user=clerk/' plan
+	DIE_BEFORE='COMMIT PREPARED' coordinator
+	branch=$(pg 'select gid from pg_prepared_xacts')
+	tpc-coord recover --log log
+
+	start_late_proxy "$store_url"
+	late_rule refuse tpc/participant 0 1000
+	store_url=$late_url on other recover
+	assert_status 75
+	assert_stderr_has 'cannot look for reappeared branches'
+
+	pg "begin; prepare transaction '$branch'" # clerk may not commit the branch of another role
+	on other recover
+	pg "rollback prepared '$branch'"
+	assert_status 75
+	assert_stderr_has 'permission denied'
 }
