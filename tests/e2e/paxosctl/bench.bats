@@ -69,6 +69,7 @@ histories()
 	on_each_server histories
 }
 
+# bats test_tags=ci
 @test "paxosctl: check-history rejects a bad history and shows the conflicting operations" {
 	event='{"process":0,"type":"%s","op":"%s","key":"x","value":%s,"revision":%s,'
 	event+='"changed":%s}\n'

@@ -29,6 +29,7 @@ is_refused_for_a_link()
 	((status == 1)) && [[ $stderr == *'do not stop a: c has no link to b'* ]]
 }
 
+# bats test_tags=ci
 @test "health: --without counts each healthy voter once, and no learner" {
 	launch_three
 	wait_until 120 paxosctl health

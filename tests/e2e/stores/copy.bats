@@ -193,6 +193,7 @@ finish_copy()
 	grep -q dropped proxy
 }
 
+# bats test_tags=ci
 @test "copy: conflicts are listed, and nothing is written" {
 	paxosctl put -s "$b" color blue
 	paxosctl put -s "$a" new 1
@@ -251,6 +252,7 @@ finish_copy()
 	done
 }
 
+# bats test_tags=ci
 @test "copy: a source in a recovery period is refused" {
 	redis_start
 	paxosctl failover-wait -s "$STORE" -t 1m 1h
@@ -302,6 +304,7 @@ finish_copy()
 	assert_no_output -1 contents "$b"
 }
 
+# bats test_tags=ci
 @test "copy: a change to either store during the copy gives status 75" {
 	local change
 
@@ -369,6 +372,7 @@ finish_copy()
 	assert_output_has $'done\t1\t0\t0\t0'
 }
 
+# bats test_tags=ci
 @test "copy: a source without keys is refused, because its URL may be mistyped" {
 	dcount next -s "$a?namespace=shop" invoice
 	run -66 paxosctl copy "$a?namespace=shpo" "$b"
@@ -376,6 +380,7 @@ finish_copy()
 	run -66 paxosctl copy --dry-run "$a?namespace=shpo" "$b"
 }
 
+# bats test_tags=ci
 @test "copy: --dry-run, a missing source and a copy onto itself change nothing" {
 	run -0 paxosctl copy --dry-run "$a" "$b"
 	assert_output_is $'dry-run\t1\t0\t0\t0'
@@ -390,6 +395,7 @@ finish_copy()
 	assert_equal "$(paxosctl put -s "$b" other 1) $(paxosctl put -s "$a" other 1)" '3 3'
 }
 
+# bats test_tags=ci
 @test "copy: large values are copied, and one that is too large is named" {
 	local key
 
@@ -408,6 +414,7 @@ finish_copy()
 	[[ $output == *'cannot copy huge'*'1572000 bytes is too large'* ]]
 }
 
+# bats test_tags=ci
 @test "copy: each side has its own TLS files and credentials, and only root raises the revision" {
 	local source url
 

@@ -54,6 +54,7 @@ teardown()
 	postgres_is_true "recovery_end > '-infinity' AND has_synced FROM holdfast.head"
 }
 
+# bats test_tags=ci
 @test "postgres primaries: health fails if two servers accept writes, and creates no store" {
 	postgres_promote standby
 	run_tool paxosctl health -t 60s
