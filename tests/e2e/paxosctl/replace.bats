@@ -39,6 +39,7 @@ refuses()
 	assert_equal "$(paxosctl member -t 1m)" "$before"
 }
 
+# bats test_tags=ci
 @test "member: another member's address is refused in any spelling" {
 	local address
 
@@ -66,13 +67,14 @@ refuses()
 	done
 }
 
+# bats test_tags=ci
 @test "member replace: an ambiguous name is not reported as missing" {
 	local id
 
 	lose_c
 	id=$(paxosctl member -t 1m | awk '$2 == "c" { print $1 }')
 	paxosctl member add -t 1m "$id" "$net.4:2380"
-	refuses 'more than one member matches' replace "$id" "$net.3:2380"
+	refuses 'more than one member matches' replace "$id" "$net.5:2380"
 	[[ $stderr != *'member add'* ]]
 }
 
@@ -87,9 +89,12 @@ refuses()
 	assert_stderr_has "member b is running, and its peer URL was http://$net.2:2380"
 }
 
+# bats test_tags=ci
 @test "member replace: nothing is removed unless a successor can be added" {
 	lose_c
 	refuses 'running voter' replace b
+	# The cluster would refuse the removal too, with another error, but must not be asked.
+	[[ $stderr == *"and then 'member remove'" ]]
 	refuses "member add -s $HOLDFAST_STORE 'x;y' http://$net.4:2380" \
 		replace -s "$HOLDFAST_STORE" 'x;y' "$net.4:2380"
 	paxosctl member add -t 1m d "$net.4:2380"
@@ -118,6 +123,7 @@ refuses()
 	assert_equal "$status" 120
 }
 
+# bats test_tags=ci
 @test "member replace: a second call gives the learner a new ID, and the first call fails" {
 	local first second status=0
 
@@ -138,4 +144,29 @@ refuses()
 	wait "$second"
 	is_voter c
 	reads "http://$net.3:2379" color red
+}
+
+# On a slow host, the short timeout may expire during a request instead.
+is_reported_as_lagging()
+{
+	run paxosctl member promote -t 500ms "$1"
+	assert_output_has "member $1 has not caught up"
+}
+
+# bats test_tags=ci
+@test "member: a wrong name, a lagging learner and a choice of peer URLs give status 1" {
+	local id
+
+	choose_net
+	launch a 1 --cluster "$(list_of a)"
+	export HOLDFAST_STORE=http://$net.1:2379
+	wait_until 120 sh -c "paxosctl member | grep -F $net.1:2379"
+	refuses 'no such member' remove nobody
+	refuses 'the name is in use' add a "$net.2:2380"
+	id=$(paxosctl member add -t 1m b "$net.2:2380" | cut -f 1)
+	wait_until 120 is_reported_as_lagging b
+	assert_status 1
+	curl -fsS "$HOLDFAST_STORE/v3/cluster/member/update" -d "{\"ID\":\"$id\",
+		\"peerURLs\":[\"http://$net.2:2380\",\"http://$net.3:2380\"]}"
+	refuses 'it has 2 peer URLs' replace b
 }
