@@ -105,18 +105,12 @@ all_refuse()
 	all_refuse state 'chmod 1757 top/*' 'use a directory of your own'
 }
 
-@test "root refuses a file that another user can write" {
+@test "root refuses a file that another user owns or can write" {
 	local kinds='conf holdfast.conf state archive program'
 
 	needs_root
 	all_refuse "$kinds" 'chmod 775 top/*' 'other users can write'
 	all_refuse "$kinds" 'chmod 1757 top/*' 'other users can write'
-}
-
-@test "root refuses a file that another user owns" {
-	local kinds='conf holdfast.conf state archive program'
-
-	needs_root
 	all_refuse "$kinds" 'chown 65534 top/*' 'another user (uid 65534)'
 }
 
