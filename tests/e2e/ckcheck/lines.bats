@@ -267,11 +267,38 @@ make_collision()
 	[ -L link.state ]
 }
 
-# HMAC replaces a key of more than 64 bytes with its SHA-256, so that checksum can forge an HMAC.
+# HMAC replaces a key of more than 64 bytes with its SHA-256, which any manifest may list.
+@test "ckcheck --hmac: the checksum of a key cannot forge a manifest" {
+	local checksum forged
+
+	echo evil >a
+	(umask 077 && printf '%065d' 7 >long && printf '%064d\n' 7 >short)
+	sha256sum a >S
+	checksum=$(sha256sum long)
+	forged=$(openssl dgst -sha256 -mac HMAC -macopt "hexkey:${checksum:0:64}" -r S)
+	echo "# HMAC-SHA256 ${forged:0:64}" >>S
+	run -65 --separate-stderr ckcheck check --hmac long S
+	assert_stderr_has 'longer than 64 bytes'
+	run -65 ckcheck sum --hmac long -o T a
+	run -65 ckcheck update --hmac long T a
+	[ ! -e T ]
+	ckcheck sum --hmac short -o T a
+}
+
+@test "ckcheck --hmac: the commands in the manual replace the key of an archive" {
+	mkdir DIR
+	echo a >DIR/a
+	(umask 077 && openssl rand -hex 32 >OLD && openssl rand -hex 32 >NEW)
+	ckcheck update --hmac OLD MANIFEST DIR
+	eval "$(grep -A 1 -e '--hmac OLD' "$HOLDFAST_SOURCE/man/ckcheck-manifest.5")"
+	ckcheck update --hmac NEW MANIFEST DIR
+	run -1 ckcheck check --hmac OLD MANIFEST
+}
+
 @test "ckcheck --hmac: the manifest does not list its own key" {
 	mkdir p
 	echo a >p/a
-	(umask 077 && printf '%0100d' 7 >p/key)
+	(umask 077 && printf '%064d' 7 >p/key)
 	run -0 --separate-stderr ckcheck sum -r --hmac p/key -o S p
 	assert_stderr_has 'p/key: skipped: it is the key file'
 	ckcheck sum --hmac p/key -o T p/a p/key

@@ -23,6 +23,11 @@
 enum {
 	PREFIX_BYTES = sizeof(MAC_LINE) - 1,
 	LINE_BYTES = PREFIX_BYTES + 2 * HMAC_BYTES + 1, /* including the terminator */
+	/*
+	 * HMAC replaces a longer key with its SHA-256 (RFC 2104). Any manifest that listed the key
+	 * file, or a copy of it, would thus reveal the key.
+	 */
+	KEY_BYTES_MAX = 64,
 };
 
 enum exit_code mac_read_key(const char *path, struct buf *key)
@@ -30,9 +35,17 @@ enum exit_code mac_read_key(const char *path, struct buf *key)
 	struct err err;
 	int r = path == NULL ? 0 : key_file_read(path, KEY_FILE_BYTES_MIN, key, &err);
 
-	if (r < 0)
+	if (r < 0) {
 		log_error_cause(&err, "--hmac");
-	return r < 0 ? exit_from_errno(r) : EXIT_YES;
+		return exit_from_errno(r);
+	}
+	if (key->size > KEY_BYTES_MAX) {
+		log_error_hint(LOG_TEXT("--hmac: %s: the key is longer than %d bytes", path,
+					KEY_BYTES_MAX),
+			       "create one with " KEY_FILE_COMMAND("NEW-FILE"));
+		return EXIT_MALFORMED;
+	}
+	return EXIT_YES;
 }
 
 bool mac_accepts(uint32_t algs)

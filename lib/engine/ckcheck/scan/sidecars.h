@@ -56,8 +56,8 @@ struct sidecars {
 void sidecars_add(struct sidecars *sidecars, const char *path);
 
 /*
- * Add the key file of --hmac, unless `path` is NULL. A manifest must not list its key: HMAC
- * replaces a long key with its SHA-256 (RFC 2104), so that checksum would be as good as the key.
+ * Add the key file of --hmac, unless `path` is NULL. A manifest does not list its key, so that
+ * the key stays out of recovery sets.
  */
 void sidecars_add_key(struct sidecars *sidecars, const char *path);
 
