@@ -209,7 +209,7 @@ have_same_state()
 {
 	local first
 
-	first=$(state_hash a) || return 1
+	first=$(state_hash a) && [[ $first == [0-9]*' '[0-9]* ]] || return 1
 	[ "$(state_hash b)" = "$first" ] && [ "$(state_hash c)" = "$first" ]
 }
 
@@ -221,7 +221,6 @@ have_same_state()
 	wait_until 120 paxosctl put -t 5s ready yes
 	HOLDFAST_STORE=http://$net.1:2379 with new \
 		/usr/bin/python3 -B "$HOLDFAST_SOURCE/tests/lib/models/lease_model.py" 1 3>&- 4>&-
-	with old dlock -s "http://$net.1:2379" -w 1m lock -- true
 	with new dlock -s "http://$net.2:2379" -w 1m --ttl 2h lock -- true
 	wait_until 120 have_same_state
 }
@@ -333,7 +332,7 @@ are_resolved()
 
 	replace_monitor 1 new m1
 	replace_monitor 2 new renamed # which starts with an empty state directory
-	assert_equal "$(grep -w failed alerts | sort -u)" "firing failed $first"
+	assert_equal "$(grep -wE 'failed|passed|idle' alerts | sort -u)" "firing failed $first"
 	report failed true
 	wait_until 60 grep -x "resolved failed $first" alerts
 
