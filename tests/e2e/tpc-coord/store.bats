@@ -255,6 +255,45 @@ has_no_unfinished()
 	assert_stderr_has 'tpc-coord outcome'
 }
 
+# is_listed NAME STATE: succeed if this host's log has the transaction in that state.
+is_listed()
+{
+	tpc-coord list --all --log log -t 0 2>/dev/null | grep -w "^$1.$2"
+}
+
+# has_rolled_back VERB ARGUMENT...: run the verb, and succeed unless a rollback is still pending.
+has_rolled_back()
+{
+	run_tool tpc-coord "$@"
+	[ "$status" != 75 ]
+}
+
+@test "tpc-coord --store: an unfinished rollback in the log does not hide another host's commit" {
+	local await_prepare='while not exists (table pg_prepared_xacts) loop end loop'
+
+	printf '%s\n\t%s\n' "ledger $pg_address" 'update account set balance = 0' \
+		"failing $pg_address" "do 'begin $await_prepare; perform 1 / 0; end'" >plan
+	DIE_BEFORE='ROLLBACK PREPARED' coordinator --id paid
+	assert_status 137
+	is_listed paid aborting
+	printf '%s\n\tselect 1\n' "ledger $pg_address" >plan
+	on other run --id paid plan
+	assert_status 0
+	run_tool tpc-coord resolve --log log --reason test paid abort
+	assert_status 1
+	assert_stderr_has 'the decision belongs to the store'
+	# The server finishes the rollback while a request waits for it.
+	crash_and_hold pg
+	start_serve --store "$store_url" --log log
+	run_tool tpc-coord abort --log log paid
+	resume pg
+	wait_for pg
+	assert_status 75
+	wait_until 120 has_rolled_back abort --log log paid
+	assert_status 120
+	assert_stderr_has 'tpc-coord outcome'
+}
+
 @test "tpc-coord --store: a commit without PostgreSQL can be repeated in its namespace" {
 	redis_start
 	store_url="$STORE?namespace=shop"

@@ -139,8 +139,19 @@ static bool is_resolve_or_forget(const struct request *req)
 	return req->message.kind >= TXN_REQUEST_RESOLVE;
 }
 
+/* Refuse to confirm an abort or a resolve, because the name is free in a store. */
+static void refuse_free_name(struct request *req)
+{
+	refuse_with_hint(req, req->message.kind == TXN_REQUEST_ABORT ? EXIT_UNKNOWN : EXIT_NO,
+			 "this host's attempt was rolled back, but another host may have used the "
+			 "name",
+			 "run tpc-coord outcome with the same --log, which asks the store");
+}
+
 static void reply_with_state(struct request *req)
 {
+	bool asks_to_abort =
+		req->message.kind == TXN_REQUEST_ABORT || req->message.kind == TXN_REQUEST_RESOLVE;
 	struct arena texts = ARENA_INIT;
 	struct txn_reply reply;
 
@@ -150,7 +161,12 @@ static void reply_with_state(struct request *req)
 	/* The line number of a failure would mislead the client if it refers to other work. */
 	if (req->message.kind == TXN_REQUEST_EXEC && !req->is_latest_work)
 		reply.failure.line = 0;
-	send_reply(req, &reply);
+	/* Another host may have finished this rollback long ago, and have used the name again. */
+	if (asks_to_abort && reply.pending.len == 0 &&
+	    transaction_releases_shared_name(transaction_of(req)))
+		refuse_free_name(req);
+	else
+		send_reply(req, &reply);
 	arena_release(&texts);
 }
 
@@ -559,10 +575,7 @@ static void answer_from_other_log(struct request *req, const char *gid,
 			known = released; /* the other log has only an older attempt */
 	}
 	if (known != NULL && req->message.kind == TXN_REQUEST_ABORT && is_name_free_in_store(known))
-		refuse_with_hint(req, EXIT_UNKNOWN,
-				 "this host's attempt was rolled back, but another host may have "
-				 "used the name",
-				 "run tpc-coord outcome with the same --log, which asks the store");
+		refuse_free_name(req);
 	else if (known != NULL)
 		reply_from_log(req, known);
 	else if (peek_result == 0 || peek_result == -ENOENT)
