@@ -294,6 +294,42 @@ has_rolled_back()
 	assert_stderr_has 'tpc-coord outcome'
 }
 
+# assert_refers_to_store: kill the server and the paused store, commit the name on another host, and
+# check that this host does not confirm an abort.
+assert_refers_to_store()
+{
+	kill -KILL "$server"
+	wait "$server" || :
+	server=
+	restart_store
+	on other run --id paid plan
+	assert_status 0
+	tpc-coord recover --store "$store_url" --log log
+	run_tool tpc-coord resolve --log log --reason test paid abort
+	assert_status 1
+	assert_stderr_has 'the decision belongs to the store'
+	start_serve --store "$store_url" --log log
+	run_tool tpc-coord abort --log log paid
+	assert_status 120
+}
+
+@test "tpc-coord --store: a begin that missed the store does not hide another host's commit" {
+	start_serve --store "$store_url" --log log
+	kill -STOP "$store_pid"
+	run ! tpc-coord begin --log log --id paid -t 1 plan
+	wait_until 60 is_listed paid '\(aborted\|released\)'
+	assert_refers_to_store
+}
+
+@test "tpc-coord --store: a begin that a crash cut short does not hide another host's commit" {
+	printf '%s\n\tselect 1\n' "ledger $pg_address" >plan
+	start_serve --store "$store_url" --log log
+	kill -STOP "$store_pid"
+	tpc-coord begin --log log --id paid plan 3>&- 4>&- &
+	wait_until 60 is_listed paid '[a-z]*'
+	assert_refers_to_store
+}
+
 @test "tpc-coord --store: a commit without PostgreSQL can be repeated in its namespace" {
 	redis_start
 	store_url="$STORE?namespace=shop"
