@@ -5,9 +5,15 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/databases
 
 # Every part of each password contains "secret". Nothing listens on port 1.
 passwords=(secret secret/secret secret@secret 'secret secret' secret%zz 'secret,secret#secret')
+
+teardown()
+{
+	stop_databases
+}
 
 # assert_hidden COMMAND...: the command reports something, but not the password.
 assert_hidden()
@@ -82,6 +88,16 @@ assert_hidden()
 			assert_hidden tpc-coord orphans --log log "$address"
 		done
 	done
+}
+
+# The log records the address of a participant only if that participant has answered.
+@test "tpc-coord: a password in the log is not printed" {
+	start_databases
+	printf 'ledger %s password=secret\n\tcreate table t ()\n' "$pg_address" >plan
+	tpc-coord run --log log --timeout 100 plan
+	crash_and_hold pg
 	assert_hidden tpc-coord recover --log log
+	[[ $output == *password=* ]]
 	assert_hidden tpc-coord dump --log log
+	[[ $output == *password=* ]]
 }
