@@ -169,7 +169,7 @@ is_second_after()
 
 	# No branch is prepared before the client commits.
 	seq -f "pg%g $pg_address < work" 40 >>plan
-	start_serve --log log
+	hold_clock_until never start_serve --log log
 	commit_through_serve
 	stop_serve
 	assert_equal "$(my 'select count(*) from books.note') $(pg 'select count(*) from note')" \
