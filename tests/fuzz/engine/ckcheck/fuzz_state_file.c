@@ -3,6 +3,7 @@
  * also used as the contents of a header and of records, which are written and then damaged in one
  * byte. The reader must return exactly what is still intact.
  */
+#include <stddef.h>
 #include <string.h>
 #include <sys/mman.h>
 
@@ -74,6 +75,17 @@ static void read_arbitrary(struct span bytes)
 	fuzz_require(fd_close(fd) == 0);
 }
 
+/* Compare all bytes except the padding that follows the 32-bit fields. */
+static bool is_same_history(const struct archive_history *a, const struct archive_history *b)
+{
+	size_t padding =
+		offsetof(struct archive_history, may_lack_lines) + sizeof(a->may_lack_lines);
+	size_t rest = offsetof(struct archive_history, postponed_key);
+
+	return memcmp(a, b, padding) == 0 &&
+	       memcmp((const char *)a + rest, (const char *)b + rest, sizeof(*a) - rest) == 0;
+}
+
 static void read_damaged(struct model *m)
 {
 	char bytes[STATE_HEADER_BYTES + RECORDS_MAX * STATE_RECORD_BYTES];
@@ -101,8 +113,7 @@ static void read_damaged(struct model *m)
 	bytes[at] ^= 1;
 	fd = file_with(span_of(bytes, sizeof(bytes)));
 	fuzz_require((state_file_read_header(fd, &header) < 0) == is_in_header);
-	fuzz_require(is_in_header ||
-		     memcmp(&header.history, &m->header.history, sizeof(header.history)) == 0);
+	fuzz_require(is_in_header || is_same_history(&header.history, &m->header.history));
 	m->next = 0;
 	m->damaged_record =
 		is_in_header ? RECORDS_MAX : (at - STATE_HEADER_BYTES) / STATE_RECORD_BYTES;
