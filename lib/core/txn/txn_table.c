@@ -116,6 +116,11 @@ bool txn_entry_is_outcome_unknown(const struct txn_entry *t)
 	return t->is_ended && t->last == TXN_RECORD_BEGIN && t->description.store.len > 0;
 }
 
+bool txn_entry_has_shared_name(const struct txn_entry *t)
+{
+	return t->description.is_named && t->description.store.len > 0;
+}
+
 bool txn_entry_may_have_expired(const struct txn_entry *t, uint64_t now_ms)
 {
 	const struct txn_description *d = &t->description;

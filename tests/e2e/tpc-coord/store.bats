@@ -294,6 +294,17 @@ has_rolled_back()
 	assert_stderr_has 'tpc-coord outcome'
 }
 
+# Check that neither resolve nor abort claims that "paid" has aborted.
+assert_does_not_confirm_abort()
+{
+	run_tool tpc-coord resolve --log log --reason test paid abort
+	assert_status 1
+	assert_stderr_has 'the decision belongs to the store'
+	start_serve --store "$store_url" --log log
+	run_tool tpc-coord abort --log log paid
+	assert_status 120
+}
+
 # assert_refers_to_store: kill the server and the paused store, commit the name on another host, and
 # check that this host does not confirm an abort.
 assert_refers_to_store()
@@ -305,19 +316,14 @@ assert_refers_to_store()
 	on other run --id paid plan
 	assert_status 0
 	tpc-coord recover --store "$store_url" --log log
-	run_tool tpc-coord resolve --log log --reason test paid abort
-	assert_status 1
-	assert_stderr_has 'the decision belongs to the store'
-	start_serve --store "$store_url" --log log
-	run_tool tpc-coord abort --log log paid
-	assert_status 120
+	assert_does_not_confirm_abort
 }
 
 @test "tpc-coord --store: a begin that missed the store does not hide another host's commit" {
 	start_serve --store "$store_url" --log log
 	kill -STOP "$store_pid"
 	run ! tpc-coord begin --log log --id paid -t 1 plan
-	wait_until 60 is_listed paid '\(aborted\|released\)'
+	wait_until 60 is_listed paid aborted
 	assert_refers_to_store
 }
 
@@ -328,6 +334,36 @@ assert_refers_to_store()
 	tpc-coord begin --log log --id paid plan 3>&- 4>&- &
 	wait_until 60 is_listed paid '[a-z]*'
 	assert_refers_to_store
+}
+
+@test "tpc-coord --store: a forgotten rollback does not hide another host's commit" {
+	local await_prepare='while not exists (table pg_prepared_xacts) loop end loop'
+
+	printf '%s\n\t%s\n' "ledger $pg_address" 'update account set balance = 0' \
+		"failing $pg_address" "do 'begin $await_prepare; perform 1 / 0; end'" >plan
+	DIE_BEFORE='ROLLBACK PREPARED' coordinator --id paid
+	assert_status 137
+	printf '%s\n\tselect 1\n' "ledger $pg_address" >plan
+	on other run --id paid plan
+	assert_status 0
+	tpc-coord forget --unfinished --log log paid
+	assert_does_not_confirm_abort
+}
+
+@test "tpc-coord --store: an old copy of the log does not hide another host's commit" {
+	printf '%s\n\tselect 1\n' "ledger $pg_address" >plan
+	start_serve --store "$store_url" --log log
+	tpc-coord begin --log log --id paid plan
+	mkdir copy
+	find log -type f -exec cp --parents {} copy \;
+	run -75 tpc-coord exec --log log paid ledger "do 'begin raise serialization_failure; end'"
+	stop_serve
+	server=
+	cp -R copy/log .
+	on other run --id paid plan
+	assert_status 0
+	tpc-coord recover --store "$store_url" --log log
+	assert_does_not_confirm_abort
 }
 
 @test "tpc-coord --store: a commit without PostgreSQL can be repeated in its namespace" {

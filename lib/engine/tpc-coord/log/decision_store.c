@@ -289,7 +289,6 @@ static void on_done(void *arg)
 	bool has_expired = queued->answer == DECISION_IS_UNKNOWN && !queued->has_failed;
 	const struct decision_reply reply = { .answer = queued->answer,
 					      .has_expired = has_expired,
-					      .is_decided = queued->record.is_decided,
 					      .why = queued->why.text,
 					      .hint = queued->has_failed ? queued->why.hint : "",
 					      .description =

@@ -83,7 +83,6 @@ enum decision_answer {
 struct decision_reply {
 	enum decision_answer answer;
 	bool has_expired; /* with DECISION_IS_UNKNOWN: the store works, but the decision is gone */
-	bool is_decided; /* the store has recorded the decision; otherwise an abort is presumed */
 	const char *why; /* reason for DECISION_IS_UNKNOWN */
 	const char *hint; /* for that reason, or "" */
 	struct span description; /* COMMIT, ABORT: the store's copy, which may be empty */

@@ -139,19 +139,27 @@ static bool is_resolve_or_forget(const struct request *req)
 	return req->message.kind >= TXN_REQUEST_RESOLVE;
 }
 
-/* Refuse to confirm an abort or a resolve, because the name is free in a store. */
-static void refuse_free_name(struct request *req)
+/*
+ * Send the state of a transaction. If another host may have used its name, refuse to confirm an
+ * abort, because only the store knows the outcome.
+ */
+static void send_state(struct request *req, struct txn_reply *reply, bool may_be_reused)
 {
-	refuse_with_hint(req, req->message.kind == TXN_REQUEST_ABORT ? EXIT_UNKNOWN : EXIT_NO,
-			 "this host's attempt was rolled back, but another host may have used the "
-			 "name",
-			 "run tpc-coord outcome with the same --log, which asks the store");
+	bool is_abort = req->message.kind == TXN_REQUEST_ABORT;
+	bool would_confirm = (is_abort || req->message.kind == TXN_REQUEST_RESOLVE) &&
+			     reply->outcome == TRANSACTION_ABORTED && reply->pending.len == 0;
+
+	if (would_confirm && may_be_reused)
+		refuse_with_hint(req, is_abort ? EXIT_UNKNOWN : EXIT_NO,
+				 "this host's attempt has aborted, but another host may have used "
+				 "the name",
+				 "run tpc-coord outcome with the same --log, which asks the store");
+	else
+		send_reply(req, reply);
 }
 
 static void reply_with_state(struct request *req)
 {
-	bool asks_to_abort =
-		req->message.kind == TXN_REQUEST_ABORT || req->message.kind == TXN_REQUEST_RESOLVE;
 	struct arena texts = ARENA_INIT;
 	struct txn_reply reply;
 
@@ -161,12 +169,7 @@ static void reply_with_state(struct request *req)
 	/* The line number of a failure would mislead the client if it refers to other work. */
 	if (req->message.kind == TXN_REQUEST_EXEC && !req->is_latest_work)
 		reply.failure.line = 0;
-	/* Another host may have finished this rollback long ago, and have used the name again. */
-	if (asks_to_abort && reply.pending.len == 0 &&
-	    transaction_releases_shared_name(transaction_of(req)))
-		refuse_free_name(req);
-	else
-		send_reply(req, &reply);
+	send_state(req, &reply, transaction_name_may_be_reused(transaction_of(req)));
 	arena_release(&texts);
 }
 
@@ -539,14 +542,8 @@ static void reply_from_log(struct request *req, const struct txn_entry *known)
 	if (req->message.kind == TXN_REQUEST_EXEC && reply.outcome == TRANSACTION_OPEN)
 		refuse_work(req); /* a reply of "open" would mean that the work was done */
 	else
-		send_reply(req, &reply);
+		send_state(req, &reply, txn_entry_has_shared_name(known));
 	buf_release(&names);
-}
-
-/* Return whether the transaction has freed its name in a store, where any host can take it. */
-static bool is_name_free_in_store(const struct txn_entry *t)
-{
-	return t->is_released && t->description.is_named && t->description.store.len > 0;
 }
 
 /*
@@ -574,9 +571,7 @@ static void answer_from_other_log(struct request *req, const char *gid,
 		else if (known != NULL && txn_entry_rank(known) < txn_entry_rank(released))
 			known = released; /* the other log has only an older attempt */
 	}
-	if (known != NULL && req->message.kind == TXN_REQUEST_ABORT && is_name_free_in_store(known))
-		refuse_free_name(req);
-	else if (known != NULL)
+	if (known != NULL)
 		reply_from_log(req, known);
 	else if (peek_result == 0 || peek_result == -ENOENT)
 		refuse(req, EXIT_NO_INPUT, "no such transaction");

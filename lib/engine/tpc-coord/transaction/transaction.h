@@ -194,8 +194,11 @@ bool transaction_is_retryable(const struct transaction *t);
 /* Return whether the transaction has aborted, and frees its name once it is rolled back. */
 bool transaction_releases_name(const struct transaction *t);
 
-/* Return whether it releases a name in a store, where any host can then take that name. */
-bool transaction_releases_shared_name(const struct transaction *t);
+/*
+ * Return whether another host may have used the name through a store. That is ruled out only if
+ * this process has claimed the name there, and keeps it.
+ */
+bool transaction_name_may_be_reused(const struct transaction *t);
 
 /* Return whether it is a dry run in which all work and all votes have succeeded. */
 bool transaction_has_passed(const struct transaction *t);
