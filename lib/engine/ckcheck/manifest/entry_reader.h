@@ -22,7 +22,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "codec/manifest/manifest.h"
-#include "engine/ckcheck/manifest/verify.h"
+#include "engine/ckcheck/manifest/verify_config.h"
 #include "engine/ckcheck/scan/path_aliases.h"
 #include "net/http/download.h"
 

@@ -8,7 +8,7 @@
 #ifndef ENGINE_CKCHECK_MANIFEST_MANIFEST_LOAD_H
 #define ENGINE_CKCHECK_MANIFEST_MANIFEST_LOAD_H
 
-#include "engine/ckcheck/manifest/verify.h"
+#include "engine/ckcheck/manifest/verify_config.h"
 
 /*
  * Receives each well-formed record in order. `entry` is NULL for a record that names no file, such

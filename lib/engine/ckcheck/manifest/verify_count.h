@@ -11,7 +11,7 @@
 #include "cli/opt.h"
 #include "cli/progress.h"
 #include "codec/manifest/manifest.h"
-#include "engine/ckcheck/manifest/verify.h"
+#include "engine/ckcheck/manifest/verify_config.h"
 
 struct verify_sizes {
 	const struct verify_config *config;
