@@ -2,7 +2,7 @@
  * Implements `ckcheck check`, which verifies the files that manifests, PAR2 sets and parity sets
  * list.
  *
- * Manifests are passed to engine/ckcheck/manifest/verify.c, which prints its own results. For PAR2
+ * Manifests are passed to engine/ckcheck/check/verify.c, which prints its own results. For PAR2
  * sets and parity sets, this file prints the result for each file and the advice on how to repair
  * it.
  */
@@ -15,8 +15,9 @@
 #include "base/num.h"
 #include "base/path.h"
 #include "base/shell_quote.h"
-#include "engine/ckcheck/manifest/discover.h"
-#include "engine/ckcheck/manifest/verify.h"
+#include "common_options.h"
+#include "engine/ckcheck/check/discover.h"
+#include "engine/ckcheck/check/verify.h"
 #include "engine/ckcheck/par2/blocks.h"
 #include "engine/ckcheck/par2/volumes.h"
 #include "engine/ckcheck/raid/raid_set.h"
@@ -24,11 +25,10 @@
 #include "engine/ckcheck/set/set_kind.h"
 #include "engine/ckcheck/single/check_one.h"
 #include "engine/ckcheck/single/expected.h"
+#include "inputs.h"
 #include "net/http/download.h"
 #include "os/fd.h"
 #include "os/log.h"
-#include "common_options.h"
-#include "inputs.h"
 
 #include "base/banned.h"
 

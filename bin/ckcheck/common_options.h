@@ -13,9 +13,9 @@
 #include "cli/opt.h"
 #include "cli/progress.h"
 #include "codec/digest/digest.h"
+#include "engine/ckcheck/check/verify.h"
 #include "engine/ckcheck/manifest/entry_name.h"
 #include "engine/ckcheck/manifest/mac.h"
-#include "engine/ckcheck/manifest/verify.h"
 #include "engine/ckcheck/scan/chdir.h"
 #include "os/thread_pool.h"
 

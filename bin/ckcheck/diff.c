@@ -8,12 +8,12 @@
 #include <string.h>
 
 #include "base/shell_quote.h"
+#include "common_options.h"
+#include "engine/ckcheck/check/discover.h"
 #include "engine/ckcheck/compare/manifest_diff.h"
-#include "engine/ckcheck/manifest/discover.h"
+#include "inputs.h"
 #include "net/http/download.h"
 #include "os/log.h"
-#include "common_options.h"
-#include "inputs.h"
 
 #include "base/banned.h"
 

@@ -5,16 +5,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "audit.h"
 #include "base/shell_quote.h"
+#include "check.h"
 #include "cli/opt.h"
 #include "codec/accel/cpu.h"
-#include "engine/ckcheck/manifest/discover.h"
-#include "engine/ckcheck/set/set_kind.h"
-#include "os/log.h"
-#include "audit.h"
-#include "check.h"
 #include "diff.h"
+#include "engine/ckcheck/check/discover.h"
+#include "engine/ckcheck/set/set_kind.h"
 #include "fetch.h"
+#include "os/log.h"
 #include "parity.h"
 #include "pipe.h"
 #include "protect.h"

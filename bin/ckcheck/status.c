@@ -16,13 +16,13 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "cli/row.h"
-#include "engine/ckcheck/manifest/manifest_tree.h"
+#include "common_options.h"
+#include "engine/ckcheck/lines/manifest_tree.h"
 #include "engine/ckcheck/scan/sidecars.h"
 #include "engine/ckcheck/status/status_write.h"
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/log.h"
-#include "common_options.h"
 
 #include "base/banned.h"
 

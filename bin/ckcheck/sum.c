@@ -1,15 +1,15 @@
 /*
  * Defines the options of `ckcheck sum`, which writes a checksum manifest.
  *
- * The work is in engine/ckcheck/manifest/sum.c.
+ * The work is in engine/ckcheck/sum/sum.c.
  */
 #include "sum.h"
 
-#include "engine/ckcheck/manifest/sum.h"
-#include "engine/ckcheck/scan/algorithms.h"
-#include "net/http/download.h"
 #include "common_options.h"
+#include "engine/ckcheck/scan/algorithms.h"
+#include "engine/ckcheck/sum/sum.h"
 #include "inputs.h"
+#include "net/http/download.h"
 
 #include "base/banned.h"
 

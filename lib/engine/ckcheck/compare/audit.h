@@ -6,7 +6,7 @@
 #define ENGINE_CKCHECK_COMPARE_AUDIT_H
 
 #include "cli/opt.h"
-#include "engine/ckcheck/manifest/verify.h"
+#include "engine/ckcheck/check/verify.h"
 
 /*
  * Verify the manifest that is the first operand, and search the other operands, or else ".", for

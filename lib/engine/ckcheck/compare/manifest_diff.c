@@ -12,11 +12,11 @@
 #include "base/arena.h"
 #include "base/mem.h"
 #include "collections/key_table.h"
+#include "engine/ckcheck/check/verify.h"
 #include "engine/ckcheck/compare/tree_digests.h"
+#include "engine/ckcheck/lines/move_detect.h"
 #include "engine/ckcheck/manifest/entry_name.h"
 #include "engine/ckcheck/manifest/manifest_load.h"
-#include "engine/ckcheck/manifest/move_detect.h"
-#include "engine/ckcheck/manifest/verify.h"
 #include "net/http/download.h"
 #include "os/log.h"
 

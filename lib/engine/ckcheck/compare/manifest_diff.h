@@ -6,7 +6,7 @@
 #define ENGINE_CKCHECK_COMPARE_MANIFEST_DIFF_H
 
 #include "cli/opt.h"
-#include "engine/ckcheck/manifest/verify.h"
+#include "engine/ckcheck/check/verify.h"
 
 /*
  * Write a row for each file that differs between the two operands, of which the first is the older.

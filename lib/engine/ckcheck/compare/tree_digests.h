@@ -5,7 +5,7 @@
 #ifndef ENGINE_CKCHECK_COMPARE_TREE_DIGESTS_H
 #define ENGINE_CKCHECK_COMPARE_TREE_DIGESTS_H
 
-#include "engine/ckcheck/manifest/verify.h"
+#include "engine/ckcheck/check/verify.h"
 
 /*
  * Called for each file and link, with a name relative to the directory. An entry with neither a

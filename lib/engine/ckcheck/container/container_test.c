@@ -18,7 +18,7 @@
 #include "base/mem.h"
 #include "cli/progress.h"
 #include "codec/archive/container.h"
-#include "engine/ckcheck/manifest/verify.h"
+#include "engine/ckcheck/check/verify.h"
 #include "engine/ckcheck/scan/failure_sample.h"
 #include "engine/ckcheck/scan/hash_source.h"
 #include "engine/ckcheck/scan/walk.h"

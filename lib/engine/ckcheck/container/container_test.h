@@ -6,7 +6,7 @@
 #define ENGINE_CKCHECK_CONTAINER_CONTAINER_TEST_H
 
 #include "cli/opt.h"
-#include "engine/ckcheck/manifest/verify.h"
+#include "engine/ckcheck/check/verify.h"
 
 /*
  * Test the operands, and write their verdicts to out. The default is standard input, or "." with

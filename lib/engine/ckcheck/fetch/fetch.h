@@ -9,7 +9,7 @@
 #include <stddef.h>
 
 #include "base/assert.h"
-#include "engine/ckcheck/manifest/verify.h"
+#include "engine/ckcheck/check/verify.h"
 
 struct fetch_config {
 	struct verify_config check;

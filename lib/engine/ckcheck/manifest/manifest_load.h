@@ -8,6 +8,7 @@
 #ifndef ENGINE_CKCHECK_MANIFEST_MANIFEST_LOAD_H
 #define ENGINE_CKCHECK_MANIFEST_MANIFEST_LOAD_H
 
+#include "codec/manifest/manifest.h"
 #include "engine/ckcheck/manifest/verify_config.h"
 
 /*

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "cli/opt.h"
+#include "engine/ckcheck/scan/hash_file.h"
 #include "engine/ckcheck/scan/subtree.h"
 #include "engine/ckcheck/scan/walk.h"
 #include "net/tls/tls_options.h"

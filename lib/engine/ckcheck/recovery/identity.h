@@ -8,7 +8,7 @@
 #ifndef ENGINE_CKCHECK_RECOVERY_IDENTITY_H
 #define ENGINE_CKCHECK_RECOVERY_IDENTITY_H
 
-#include "engine/ckcheck/manifest/manifest_edit.h"
+#include "engine/ckcheck/lines/manifest_edit.h"
 
 /* Return whether a mask (1 << id) is not empty and has only cryptographic hashes. MD5 counts. */
 bool identity_algs_are_cryptographic(uint32_t algs);

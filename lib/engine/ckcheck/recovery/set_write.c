@@ -20,7 +20,7 @@
 #include "codec/crc/crc.h"
 #include "codec/hex.h"
 #include "collections/map.h"
-#include "engine/ckcheck/manifest/line_verdict.h"
+#include "engine/ckcheck/lines/line_verdict.h"
 #include "engine/ckcheck/par2/protect_write.h"
 #include "engine/ckcheck/recovery/grouping.h"
 #include "engine/ckcheck/recovery/member_packet.h"

@@ -6,7 +6,7 @@
  */
 #include "engine/ckcheck/scrub/renames.h"
 
-#include "engine/ckcheck/manifest/line_identity.h"
+#include "engine/ckcheck/lines/line_identity.h"
 
 #include "base/banned.h"
 

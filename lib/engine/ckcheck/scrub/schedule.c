@@ -29,8 +29,8 @@
 #include "base/num.h"
 #include "base/splitmix.h"
 #include "collections/map.h"
-#include "engine/ckcheck/manifest/line_birth.h"
-#include "engine/ckcheck/manifest/line_verdict.h"
+#include "engine/ckcheck/lines/line_birth.h"
+#include "engine/ckcheck/lines/line_verdict.h"
 #include "os/clock.h"
 #include "os/random.h"
 

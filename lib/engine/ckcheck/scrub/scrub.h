@@ -9,7 +9,7 @@
 
 #include "base/assert.h"
 #include "cli/opt.h"
-#include "engine/ckcheck/manifest/verify.h"
+#include "engine/ckcheck/check/verify.h"
 
 struct scrub_config {
 	struct verify_config check;

@@ -11,7 +11,7 @@
 
 #include "cli/standard_input.h"
 #include "codec/manifest/manifest_digest.h"
-#include "engine/ckcheck/manifest/verify.h"
+#include "engine/ckcheck/check/verify.h"
 #include "engine/ckcheck/scan/hash_pool.h"
 #include "engine/ckcheck/single/expected.h"
 #include "os/log.h"

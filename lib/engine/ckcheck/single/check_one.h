@@ -4,7 +4,7 @@
 #ifndef ENGINE_CKCHECK_SINGLE_CHECK_ONE_H
 #define ENGINE_CKCHECK_SINGLE_CHECK_ONE_H
 
-#include "engine/ckcheck/manifest/verify.h"
+#include "engine/ckcheck/check/verify.h"
 
 /* Write the verdict for `path`, which may be "-", and return its exit status. Log any error. */
 enum exit_code check_one_file(const struct verify_config *config, const char *digest,

@@ -7,10 +7,10 @@
 
 #include "base/buf.h"
 #include "base/path.h"
+#include "engine/ckcheck/check/verify.h"
 #include "engine/ckcheck/manifest/entry_name.h"
 #include "engine/ckcheck/manifest/mac.h"
 #include "engine/ckcheck/manifest/manifest_file.h"
-#include "engine/ckcheck/manifest/verify.h"
 #include "engine/ckcheck/manifest/verify_count.h"
 #include "engine/ckcheck/recovery/identity.h"
 #include "engine/ckcheck/scan/name_fold.h"

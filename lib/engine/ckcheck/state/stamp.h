@@ -24,7 +24,7 @@ struct stamp {
 	 * the descriptor that was read, because a path may have named another file meanwhile.
 	 */
 	struct file_access access;
-	/* In a recorded stamp, a hash of the file's birth time (manifest/line_birth.h), or 0. */
+	/* In a recorded stamp, a hash of the file's birth time (lines/line_birth.h), or 0. */
 	uint32_t birth;
 	/* In a recorded stamp, these describe what has happened since the file last matched. */
 	bool has_failed; /* it was found to differ or to be unreadable, and was not edited */

@@ -8,7 +8,7 @@
 #include "base/num.h"
 #include "cli/row.h"
 #include "daemon/metrics.h"
-#include "engine/ckcheck/manifest/line_verdict.h"
+#include "engine/ckcheck/lines/line_verdict.h"
 
 #include "base/banned.h"
 

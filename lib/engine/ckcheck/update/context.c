@@ -11,10 +11,10 @@
 
 #include "base/path.h"
 #include "base/text.h"
-#include "engine/ckcheck/manifest/backup.h"
+#include "engine/ckcheck/archive/backup.h"
+#include "engine/ckcheck/lines/line_birth.h"
+#include "engine/ckcheck/lines/line_verdict.h"
 #include "engine/ckcheck/manifest/entry_name.h"
-#include "engine/ckcheck/manifest/line_birth.h"
-#include "engine/ckcheck/manifest/line_verdict.h"
 #include "engine/ckcheck/manifest/manifest_file.h"
 #include "os/fd.h"
 #include "os/log.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/path.h"
-#include "engine/ckcheck/manifest/manifest_tree.h"
+#include "engine/ckcheck/lines/manifest_tree.h"
 #include "os/fd.h"
 
 #include "base/banned.h"

@@ -10,9 +10,9 @@
 
 #include <sys/stat.h>
 
+#include "engine/ckcheck/lines/line_birth.h"
+#include "engine/ckcheck/lines/line_verdict.h"
 #include "engine/ckcheck/manifest/entry_name.h"
-#include "engine/ckcheck/manifest/line_birth.h"
-#include "engine/ckcheck/manifest/line_verdict.h"
 #include "engine/ckcheck/update/report.h"
 
 #include "base/banned.h"

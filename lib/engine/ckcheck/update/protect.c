@@ -13,7 +13,8 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/path.h"
-#include "engine/ckcheck/manifest/authority.h"
+#include "engine/ckcheck/check/verify.h"
+#include "engine/ckcheck/lines/authority.h"
 #include "engine/ckcheck/recovery/identity.h"
 #include "engine/ckcheck/recovery/recovery_owner.h"
 #include "engine/ckcheck/recovery/recovery_record.h"
@@ -25,7 +26,6 @@
 #include "engine/ckcheck/update/report.h"
 #include "os/clock.h"
 #include "os/log.h"
-#include "engine/ckcheck/manifest/verify.h"
 
 #include "base/banned.h"
 

@@ -8,7 +8,7 @@
 
 #include "base/mem.h"
 #include "base/path.h"
-#include "engine/ckcheck/manifest/line_identity.h"
+#include "engine/ckcheck/lines/line_identity.h"
 #include "engine/ckcheck/repair/restore.h"
 #include "engine/ckcheck/scan/walk.h"
 

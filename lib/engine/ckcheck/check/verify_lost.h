@@ -1,0 +1,22 @@
+/*
+ * Keeps `ckcheck check` and `audit` from passing if an archive's manifest has lost checksums.
+ *
+ * These verbs verify exactly the lines that they are given. But if the manifest differs from the
+ * copy that update keeps, they also merge the two (manifest_merge.h), and fail if the next update
+ * would take back a line and keep it.
+ */
+#ifndef ENGINE_CKCHECK_CHECK_VERIFY_LOST_H
+#define ENGINE_CKCHECK_CHECK_VERIFY_LOST_H
+
+#include "engine/ckcheck/check/verify.h"
+#include "engine/ckcheck/state/state_source.h"
+
+/*
+ * Return EXIT_NO, after logging, if the local file `manifest` has lost such lines. `state` is its
+ * open default state. Return EXIT_YES otherwise, and also unless an update maintains the manifest
+ * in the working directory or in that of -C.
+ */
+enum exit_code verify_lost_lines(const struct verify_config *config, const char *manifest,
+				 const struct state_source *state);
+
+#endif
