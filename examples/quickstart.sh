@@ -180,7 +180,7 @@ start_services() {
 	store=$!
 	await "$store" test -s members
 	HOLDFAST_STORE=$(cut -f 2 members | paste -s -d ,)
-	export HOLDFAST_STORE HOLDFAST_STORE_IS_TEMPORARY=1
+	export HOLDFAST_STORE
 	export HBMON_CONTROL=control # an absolute path may be too long for a socket
 
 	show 'hbmon watch &'

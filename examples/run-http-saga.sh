@@ -4,8 +4,9 @@
 #
 #	./run-http-saga.sh NUMBER AMOUNT ITEM ADDRESS
 #
-# Copy http-post.sh next to the script. Status 0 means that the order is shipped, and 99 that it was
-# declined and compensated. While an outcome is unknown, the run neither continues nor compensates.
+# Copy http-post.sh next to the script, and name a store in holdfast.conf(5). Status 0 means that
+# the order is shipped, and 99 that it was declined and compensated. While an outcome is unknown,
+# the run neither continues nor compensates.
 #
 # - Nothing resumes an order by itself. Keep each order in your own queue, and repeat its call until
 #   the status is 0 or 99, before the services expire their idempotency keys.

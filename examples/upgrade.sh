@@ -3,6 +3,7 @@
 #
 #	upgrade.sh v2
 #
+# Name a store first, for example with `store = local:` in holdfast.conf(5).
 # The exit status is 1 after a rollback, and 100 if the rollback has failed too.
 #
 # Run it in a directory that has one subdirectory for each version. The link "current" selects the

@@ -179,7 +179,7 @@ hold()
 # refused certificate may concern only one member of the store.
 compete()
 {
-	# The default store is local, so every host would get the lock.
+	# With a local store, every host would get the lock.
 	if [[ $(dlock --show-store) != @(http|postgres|redis|valkey)* ]]; then
 		log '/etc/holdfast.conf or HOLDFAST_STORE must name a database or a cluster'
 		exit 64

@@ -137,7 +137,7 @@ static enum exit_code acquire(const void *given, struct opt_operands operands, s
 
 	if (!common_check_names(options.name, &c->also))
 		return EXIT_USAGE;
-	code = store_open_or_log(&s, &c->store, STORE_DEFAULT_LOCAL);
+	code = store_open_or_log(&s, &c->store);
 	attempt.store = s;
 	if (code == EXIT_YES)
 		code = acquire_and_print(&attempt, out);
@@ -154,7 +154,7 @@ static enum exit_code renew_or_release(const struct acquire_config *c, struct op
 
 	if (!common_check_name(operands.items[0]) || !common_parse_token(operands.items[1], &token))
 		return EXIT_USAGE;
-	code = store_open_or_log(&s, &c->store, STORE_DEFAULT_LOCAL);
+	code = store_open_or_log(&s, &c->store);
 	if (code == EXIT_YES)
 		code = is_release ? detached_release(s, operands.items[0], token)
 				  : detached_renew(s, operands.items[0], token);

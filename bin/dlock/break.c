@@ -37,7 +37,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (!common_check_name(operands.items[0]) ||
 	    (c->token != NULL && !common_parse_token(c->token, &token)))
 		return EXIT_USAGE;
-	code = store_open_or_log(&s, &c->store, STORE_DEFAULT_LOCAL);
+	code = store_open_or_log(&s, &c->store);
 	if (code != EXIT_YES)
 		return code;
 	code = lock_break(s, operands.items[0], token, c->store.timeout_ms);

@@ -86,7 +86,7 @@ static enum exit_code run_query(const struct query_config *c, const struct query
 	size_t count = 0;
 	struct err err;
 
-	code = store_open_or_log(&s, &c->store, STORE_DEFAULT_LOCAL);
+	code = store_open_or_log(&s, &c->store);
 	if (code != EXIT_YES)
 		return code;
 	kv_reply_init(&reply);

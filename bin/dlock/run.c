@@ -316,7 +316,6 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	code = run_locked(
 		c, &(struct locked_run_options){
 			   .store = &c->store,
-			   .standard = STORE_DEFAULT_LOCAL,
 			   .lock = { .name = operands.items[0],
 				     .is_quiet = c->is_quiet,
 				     .also = c->also.items,

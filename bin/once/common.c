@@ -26,7 +26,7 @@ enum exit_code once_open(struct once_run *run, const struct store_options *optio
 		log_error("invalid key: must be 1 to %d bytes", LIMIT_NAME_BYTES);
 		return EXIT_USAGE;
 	}
-	code = store_open_or_log(&s, options, STORE_DEFAULT_LOCAL);
+	code = store_open_or_log(&s, options);
 	if (code == EXIT_YES)
 		once_run_init(run, options, s, key);
 	return code;
@@ -45,7 +45,7 @@ enum exit_code once_report_missing(struct once_run *run, const char *hint)
 	struct err err;
 
 	/* Name the store in the message, if its URL can be determined. */
-	if (store_options_choose(&choice, run->options, STORE_DEFAULT_LOCAL, &err) == 0) {
+	if (store_options_choose(&choice, run->options, &err) == 0) {
 		url = arena_copy(&run->texts, span_str(choice.url)); /* the log hides a password */
 		store_choice_release(&choice);
 	}

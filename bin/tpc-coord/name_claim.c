@@ -31,16 +31,20 @@ static int refuse_to_open(struct store **out, struct store_settings settings, bo
 	return err_set_errno(err, -ENOTSUP);
 }
 
-/* kubernetes: holds only locks, but choosing it is an error unless the tool offers to open it. */
+/*
+ * kubernetes: holds only locks, but choosing it is an error unless the tool offers to open it. A
+ * call that names no store is treated like one with a local store: it claims no name.
+ */
 static const struct store_options store_defaults = { .timeout_ms = STORE_DEFAULT_TIMEOUT_MS,
 						     .open_kubernetes = refuse_to_open,
-						     .prefers_configured = true };
+						     .prefers_configured = true,
+						     .standard = STORE_DEFAULT_LOCAL };
 
 /* Return 1 if a shared store is configured, 0 if not, or a negative errno. */
 static int has_shared_store(struct err *err)
 {
 	struct store_choice choice;
-	int r = store_options_choose(&choice, &store_defaults, STORE_DEFAULT_LOCAL, err);
+	int r = store_options_choose(&choice, &store_defaults, err);
 
 	if (r < 0)
 		return r;
@@ -186,7 +190,7 @@ static enum exit_code write_claim(const struct log_directory *d, const struct na
 	enum store_result result;
 	struct store *store;
 	struct err err;
-	enum exit_code code = store_open_or_log(&store, &store_defaults, STORE_DEFAULT_LOCAL);
+	enum exit_code code = store_open_or_log(&store, &store_defaults);
 
 	if (code != EXIT_YES)
 		return code;
@@ -265,7 +269,7 @@ enum exit_code name_claim_check_unowned(struct store *store, const char *log, co
 	if (store != NULL)
 		return check_unowned_in(store, /* is_required */ true, log, gid);
 	/* If the transaction has this store, an outage stops it anyway. Otherwise, it must not. */
-	if (store_open_options(&store, &store_defaults, STORE_DEFAULT_LOCAL, &err) < 0)
+	if (store_open_options(&store, &store_defaults, &err) < 0)
 		return EXIT_YES;
 	code = check_unowned_in(store, /* is_required */ false, log, gid);
 	store_free(store);
@@ -279,7 +283,7 @@ static int open_as_claimant(struct store **out, struct claimant *c, const struct
 {
 	int r = read_claimant(c, d, gid, err);
 
-	return r < 0 ? r : store_open_options(out, &store_defaults, STORE_DEFAULT_LOCAL, err);
+	return r < 0 ? r : store_open_options(out, &store_defaults, err);
 }
 
 static void delete_claim(const struct log_directory *d, const char *gid)

@@ -16,6 +16,3 @@ case $PATH in
 *) PATH=$peer_path$PATH:/usr/sbin:/sbin ;;
 esac
 export PATH
-
-# Keep the tools from recording, in the user's state directory, that a test has used a server.
-export HOLDFAST_STORE_IS_TEMPORARY=1

@@ -184,7 +184,7 @@ finish_deploy()
 	finish
 }
 
-# The default store of a user other than root is in the home directory.
+# The private store of a user other than root is in the home directory.
 a_local_store_is_refused_on()
 {
 	local as_user=(setpriv --reuid nobody env -C / HOLDFAST_STORE=local: "HOME=/mnt/$1/home")

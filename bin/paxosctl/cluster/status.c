@@ -246,7 +246,7 @@ static enum exit_code run_health(const void *given, struct opt_operands operands
 	 * Two errors also go to health_of_cluster, which reports them: a store configuration that
 	 * cannot be read, and --without for a store that is not a cluster.
 	 */
-	if (store_options_choose(&choice, &c->common.store, STORE_DEFAULT_SERVER, NULL) < 0 ||
+	if (store_options_choose(&choice, &c->common.store, NULL) < 0 ||
 	    store_url_is_cluster(choice.url) || c->without.count > 0)
 		code = health_of_cluster(c, out);
 	else

@@ -119,7 +119,6 @@ static enum exit_code lead(const struct elect_config *c, const char *name, struc
 {
 	uint64_t ttl_s = c->ttl_ms == 0 ? LOCK_DEFAULT_TTL_S : (c->ttl_ms + 999) / 1000;
 	const struct locked_run_options hold = { .store = &c->common.store,
-						 .standard = STORE_DEFAULT_SERVER,
 						 .lock = { .name = name,
 							   .is_election = true,
 							   .value = value,

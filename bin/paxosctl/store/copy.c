@@ -70,7 +70,7 @@ static bool is_missing_file(const char *url)
 	bool is_missing = false;
 	struct stat status;
 
-	if (store_options_choose(&choice, &(struct store_options){ .url = url }, url, NULL) == 0 &&
+	if (store_options_choose(&choice, &(struct store_options){ .url = url }, NULL) == 0 &&
 	    span_starts(span_str(choice.url), scheme)) {
 		if (stat(choice.location + scheme.len, &status) == 0)
 			is_missing = status.st_size == 0;
@@ -119,7 +119,7 @@ static enum exit_code open_side(struct copy_side *side, const char *url,
 		wanted.login = login.data;
 	}
 	if (code == EXIT_YES)
-		r = store_open_options(&store, &wanted, url, &side->err);
+		r = store_open_options(&store, &wanted, &side->err);
 	buf_release(&login);
 	if (r < 0) {
 		log_error_cause(&side->err, "%s", side->name);

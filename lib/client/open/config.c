@@ -41,7 +41,7 @@ static const char *check_value(enum config_name name, struct span value)
 		return "requires a value";
 	switch (name) {
 	case CONFIG_STORE:
-		/* "local:" without a path, or with only a namespace, is the default store. */
+		/* "local:" without a path, or with only a namespace, is the private store. */
 		is_relative = span_starts(value, local) && value.len > local.len &&
 			      value.data[local.len] != '/' &&
 			      !span_starts(value, SPAN_LITERAL("local:?namespace="));

@@ -1,5 +1,5 @@
 /*
- * Parses holdfast.conf(5), which sets the default store of a host or a user. Each line is "NAME =
+ * Parses holdfast.conf(5), which names the store of a host or a user. Each line is "NAME =
  * VALUE", and lines that start with # are comments.
  *
  *	# /etc/holdfast.conf

@@ -12,11 +12,16 @@
 #include "base/path.h"
 #include "base/shell_quote.h"
 #include "base/url.h"
-#include "client/open/default_store.h"
 #include "client/open/store_url.h"
+#include "os/user_path.h"
 #include "storage/shared_file.h"
 
 #include "base/banned.h"
+
+char *store_name_private_path(void)
+{
+	return user_path_state("store.db");
+}
 
 struct span store_name_trim(const char *url)
 {
@@ -76,7 +81,7 @@ static char *intended_path(struct span path)
 	if (out.size > 0)
 		return buf_detach(&out, NULL);
 	buf_release(&out);
-	return default_store_path();
+	return store_name_private_path();
 }
 
 /* If a local store exists at path, add the command that renames it as a hint, and return true. */

@@ -8,6 +8,9 @@
 #include "base/err.h"
 #include "base/span.h"
 
+/* Return the path of the user's private store, which "local:" names. The caller frees it. */
+char *store_name_private_path(void);
+
 /* Return a store's URL without the line ends and blanks at its end. */
 struct span store_name_trim(const char *url);
 

@@ -59,7 +59,7 @@ static uint64_t hash_url(const struct store_options *options)
 	struct err err;
 	uint64_t hash;
 
-	if (store_options_choose(&choice, options, STORE_DEFAULT_LOCAL, &err) < 0)
+	if (store_options_choose(&choice, options, &err) < 0)
 		return 0;
 	redact_remove_passwords(choice.url);
 	hash = xxh64(span_str(choice.url), 0);

@@ -70,7 +70,7 @@ void inheritance_find(const struct locked_run_options *hold, struct inheritance 
 	*out = (struct inheritance){ .wanted = wanted, .token = number_of("DLOCK_TOKEN") };
 	if (out->token == 0 || lease == 0)
 		return; /* there is no enclosing dlock */
-	if (store_open_options(&s, hold->store, hold->standard, NULL) < 0)
+	if (store_open_options(&s, hold->store, NULL) < 0)
 		return; /* the attempt to acquire the lock reports store errors */
 	if (hold->wait_ms != UINT64_MAX)
 		store_set_wait(s, hold->wait_ms);

@@ -90,8 +90,10 @@ sets_failover_wait()
 		[[ $output == *'not a URL'*'use postgres://'* && $output != *s3cret* ]]
 		run -64 dlock -s "$store" x -- true
 		[[ $output == *'not a URL'*'use postgres://'* && $output != *s3cret* ]]
+		run -64 env HOLDFAST_STORE="$store" dlock --show-store
+		[[ $output == *'not a URL'*'use postgres://'* && $output != *s3cret* ]]
 	done
-	for store in 'host=h password=s3cret' redis://s3cret@h rediss://s3cret@h:1 \
+	for store in redis://s3cret@h rediss://s3cret@h:1 \
 		'postgres://h?pass%77ord=s3cret' 'postgres://h?ss%6Cpassword=s3cret'; do
 		run -0 env HOLDFAST_STORE="$store" dlock --show-store
 		[[ $output == *'***'* && $output != *s3cret* ]]

@@ -21,12 +21,12 @@ static void expect_url(const char *home, const char *state, const char *expected
 
 	assert_int_equal(home == NULL ? unsetenv("HOME") : setenv("HOME", home, 1), 0);
 	assert_int_equal(setenv("XDG_STATE_HOME", state, 1), 0);
-	assert_int_equal(store_options_choose(&choice, &options, NULL, NULL), 0);
+	assert_int_equal(store_options_choose(&choice, &options, NULL), 0);
 	assert_string_equal(choice.url, expected);
 	store_choice_release(&choice);
 }
 
-static void test_store_options__the_default_store_does_not_depend_on_the_cwd(void **state)
+static void test_store_options__the_private_store_does_not_depend_on_the_cwd(void **state)
 {
 	uid_t self = geteuid();
 	const struct passwd *user;
