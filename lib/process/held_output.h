@@ -17,11 +17,19 @@ struct held_output {
 
 #define HELD_OUTPUT_INIT { .fd = -1 }
 
-/* Return false if standard output is a terminal, /dev/null or the same file as standard error. */
-bool held_output_is_needed(void);
+/*
+ * Return whether standard output is a log: a terminal, /dev/null, or the same file as standard
+ * error. Any other output may be read as data.
+ */
+bool output_is_log(void);
 
-/* Return whether standard output is one of those, or a file that is open for appending. */
-bool held_output_is_log(void);
+/* Return whether standard output is a file that is open for appending, as after ">>FILE". */
+bool output_is_appended(void);
+
+static inline bool held_output_is_log(void)
+{
+	return output_is_log() || output_is_appended();
+}
 
 /* Return whether standard output is an empty file that is not for appending, as after ">FILE". */
 bool held_output_is_emptied(void);

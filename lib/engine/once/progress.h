@@ -12,7 +12,7 @@ enum run_progress_kind {
 	RUN_HAS_STEPS, /* the first step has connected; this precedes its messages */
 	RUN_BEGAN, /* the first step has arrived */
 	RUN_FOUND_ABANDONED, /* other: a stopped and unfinished run of the same script */
-	RUN_DECIDED, /* step, decision, flags, text: the variable or the place that differs */
+	RUN_DECIDED, /* step, decision, flags, has_time_limit, text: what differs */
 	RUN_ENDED_EVENT, /* step, text: why its command has ended, if not by itself */
 	RUN_SKIPPED, /* step */
 	RUN_WAIT_TIMED_OUT, /* step */
@@ -25,6 +25,7 @@ struct run_progress {
 	uint32_t step;
 	struct runbook_decision decision;
 	unsigned flags; /* of the step's STEP_ENTER */
+	bool has_time_limit; /* the step has --time-limit */
 	struct span text;
 	struct once_run *other;
 };

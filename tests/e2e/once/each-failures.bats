@@ -134,7 +134,7 @@ load ../../lib/batch
 		exit 124
 		true
 	END
-	assert_output_has '1 of 6 done, 1 failed, 4 crashed'
+	assert_output_has '1 of 6 done, 5 crashed'
 	run -1 once each --retry-on 255 c -c 'exit "$1"' <<<255
 	run -120 once each --time-limit 10ms d -- tail -f <<</dev/null
 	assert_output_has 'terminated at its time limit'

@@ -5,19 +5,26 @@
 load ../../lib/common
 load ../../lib/runbook
 
-@test "status 124: after a time limit in the command line, the work does not run again" {
-	local text
+@test "status 124: wherever the timeout is written, the work does not run again" {
+	local job
 
 	printf '%s\n' '#!/bin/sh' 'act pay; exit 124' >bin/late
 	chmod +x bin/late
-	run -124 once r -- timeout 60 late
-	run -120 once r -- timeout 60 late
-	effects_are pay
-	for text in 'hbmon until -- true;timeout 60 late' "$(command -v timeout) 60 late" \
-		'once try --retries 0 --time-limit=1m -- late' \
-		'once inner --time-limit 1m -- late'; do
+	run -124 once r -- late
+	assert_output_has '|| exit 1'
+	run -120 once r -- late
+	assert_output_has '--retry-on 124'
+	run -120 once each b -- late <<<item
+	run -120 once each b -- late <<<item
+	run -124 once s -- once step a -- late
+	assert_output_has '|| exit 1'
+	run -120 once s -- once step a -- late
+	effects_are pay pay pay
+	for job in 'timeout 60 late' 'once try --retries 0 -- late' 'once inner -- late' \
+		'hbmon run --spool spool --to 127.0.0.1:'"$(free_port)"' job -- late'; do
 		once forget r
-		run -124 once r -c "$text"
+		# shellcheck disable=SC2086 # the words of a command
+		run -124 once r -- $job
 		run_is crashed
 	done
 }
@@ -25,11 +32,9 @@ load ../../lib/runbook
 @test "status 124: a wait that runs out, or work that may be retried, is an ordinary failure" {
 	run -124 once r -- hbmon until --wait 10ms -- false
 	run_is failed
-	run -124 once r -- hbmon until --wait 10ms -c 'true; timeout 5 false'
+	run -124 once r -- "$(command -v hbmon)" wait --wait 10ms --probe 'exec:test -e {}' missing
 	run_is failed
-	run -124 once r -c 'cd .; hbmon until --wait 10ms -- timeout 5 false'
-	run_is failed
-	run -124 once r -c 'timeout=1; : "$timeout"; exit 124'
+	run -1 once r -c 'hbmon until --wait 10ms -- false || exit 1'
 	run_is failed
 	run -124 once --retry-on 124 r -- timeout 60 sh -c 'exit 124'
 	run_is failed
