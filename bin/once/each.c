@@ -13,6 +13,7 @@
 #include "base/num.h"
 #include "cli/stdin_wait.h"
 #include "engine/once/batch/batch.h"
+#include "engine/once/batch/placeholders.h"
 #include "engine/once/variables.h"
 #include "os/file.h"
 #include "os/log.h"
@@ -63,6 +64,8 @@ static int check_usage(const struct each_config *c, const char *prefix, char *co
 			       ITEM_PREFIX_BYTES_MAX - 1);
 	if (c->text == NULL && args[0] == NULL)
 		return err_set_hinted(err, -EINVAL, "missing command", "add -- COMMAND or -c TEXT");
+	if (placeholders_check_command(c->text, args, err) < 0)
+		return -EINVAL;
 	if (c->text != NULL && !may_use_item(c->text))
 		return err_set_hinted(err, -EINVAL, "the text of -c would ignore the item",
 				      "write \"$1\" for it, as in: -c './import \"$1\"'");
@@ -77,7 +80,7 @@ static int check_usage(const struct each_config *c, const char *prefix, char *co
 }
 
 /* Read the list from standard input. Log any failure, and return the exit status. */
-static enum exit_code read_list(const struct each_config *c, const char *prefix,
+static enum exit_code read_list(const struct each_config *c, const char *prefix, char *const *args,
 				struct item_list *list)
 {
 	struct buf input = BUF_INIT(LIST_BYTES_MAX);
@@ -87,10 +90,12 @@ static enum exit_code read_list(const struct each_config *c, const char *prefix,
 
 	if (r == 0)
 		r = items_parse(list, &input, c->is_zero, prefix, &err);
+	if (r == 0)
+		r = placeholders_check_list(args, list, &err);
 	buf_release(&input);
 	if (r == 0)
 		return EXIT_YES;
-	log_error_cause(&err, "cannot read the list of items");
+	log_error_cause(&err, "cannot %s the list of items", r == -EBADMSG ? "use" : "read");
 	return exit_from_errno(r);
 }
 
@@ -147,7 +152,7 @@ static enum exit_code run_each(const void *given, struct opt_operands operands, 
 	if (!span_ends(span_str(prefix), SPAN_LITERAL("/")))
 		prefix = arena_join(&texts, prefix, "/", "");
 	store_options_export(&c->common.store);
-	code = read_list(c, prefix, &list);
+	code = read_list(c, prefix, call.argv, &list);
 	if (code == EXIT_YES)
 		code = once_open(&call.run, &c->common.store, prefix);
 	if (code == EXIT_YES) {

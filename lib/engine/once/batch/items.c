@@ -12,14 +12,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/invisible.h"
 #include "base/mem.h"
+#include "base/redact.h"
 #include "base/text.h"
+#include "base/utf8.h"
 #include "codec/hash/sha256.h"
 #include "codec/hex.h"
+#include "engine/once/batch/placeholders.h"
 
 #include "base/banned.h"
-
-#define PLACEHOLDER "{}"
 
 /* --- The list. */
 
@@ -57,6 +59,57 @@ static void add_item(struct item_list *list, size_t *cap, struct span text, cons
 	};
 }
 
+/* Name the first character of a text if it is a blank or invisible, and otherwise return NULL. */
+static const char *name_padding(struct span text)
+{
+	if (text.data[0] == ' ')
+		return "a space";
+	return text.data[0] == '\t' ? "a tab" : invisible_name(text);
+}
+
+/* Return the last character of UTF-8, or else the last byte. */
+static struct span last_character(struct span text)
+{
+	for (size_t size = 2; size <= 4 && size <= text.len; size++)
+		if (utf8_length(span_from(text, text.len - size)) == size)
+			return span_from(text, text.len - size);
+	return span_from(text, text.len - 1);
+}
+
+/* The message omits the line, which may have a password. */
+static int refuse_line(uint64_t number, const char *problem, const char *remedy, struct err *err)
+{
+	return err_set_hinted(err, -EBADMSG, ERR_TEXT("line %" PRIu64 " %s", number, problem),
+			      "%s; a corrected line is a new item, and runs again; to finish a "
+			      "batch that began with such lines, or to keep them, pass the list "
+			      "through tr '\\n' '\\0', and add -0",
+			      remedy);
+}
+
+/*
+ * Refuse a line that is unfit to be a key. Padding changes when another row gets wider, and every
+ * item would then run again. Trimming it would do the same to a batch that began with it.
+ */
+static int check_line(struct span line, uint64_t number, struct err *err)
+{
+	const char *first = name_padding(line), *last = name_padding(last_character(line));
+
+	if (first != NULL || last != NULL)
+		return refuse_line(number,
+				   first != NULL ? ERR_TEXT("starts with %s", first)
+						 : ERR_TEXT("ends with %s", last),
+				   "remove that padding (psql omits it with -At)", err);
+	if (line.data[0] == '#')
+		return refuse_line(number, "starts with #",
+				   "a list has no comments; remove them, as with grep -v '^#'",
+				   err);
+	if (strstr(line.data, "://") != NULL && redact_has_password(line.data))
+		return refuse_line(number, "has a URL with a password, which would be stored",
+				   "let the command read the password from a file or a variable",
+				   err);
+	return 0;
+}
+
 static int split_lines(struct item_list *list, const char *prefix, struct err *err)
 {
 	int r = text_decode(&list->input, err);
@@ -70,8 +123,10 @@ static int split_lines(struct item_list *list, const char *prefix, struct err *e
 				err, -EBADMSG,
 				ERR_TEXT("line %" PRIu64 " contains a NUL", lines.number),
 				"if each item ends with a NUL, add -0");
-		if (span_trim(line).len > 0)
-			add_item(list, &cap, line, prefix);
+		if (span_trim(line).len == 0)
+			continue;
+		add_item(list, &cap, line, prefix); /* this also terminates the line */
+		r = check_line(line, lines.number, err);
 	}
 	return r;
 }
@@ -178,23 +233,6 @@ void items_set_state(struct item_list *list, struct batch_item *item, enum item_
 
 /* --- The call of an item. */
 
-static char *replace_placeholders(const char *word, const char *text, struct arena *arena)
-{
-	struct buf result = BUF_INIT(SIZE_MAX / 2);
-	const char *found;
-	char *copy;
-
-	while ((found = strstr(word, PLACEHOLDER)) != NULL) {
-		buf_add(&result, span_of(word, (size_t)(found - word)));
-		buf_add_str(&result, text);
-		word = found + strlen(PLACEHOLDER);
-	}
-	buf_add_str(&result, word);
-	copy = arena_copy(arena, buf_span(&result));
-	buf_release(&result);
-	return copy;
-}
-
 /* Return the operands with the item in its place. For the text of -c, it comes first. */
 static char **arguments_of(const struct item_template *t, const struct batch_item *item,
 			   struct arena *arena)
@@ -211,10 +249,10 @@ static char **arguments_of(const struct item_template *t, const struct batch_ite
 	if (is_placed)
 		args[count++] = arena_copy(arena, span_str(item->text));
 	for (; *words != NULL; words++) {
-		const bool has_placeholder = strstr(*words, PLACEHOLDER) != NULL;
+		const bool has_placeholder = placeholders_occur(*words);
 
 		args[count++] =
-			has_placeholder ? replace_placeholders(*words, item->text, arena) : *words;
+			has_placeholder ? placeholders_replace(*words, item->text, arena) : *words;
 		is_placed |= has_placeholder;
 	}
 	if (!is_placed)

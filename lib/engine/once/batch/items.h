@@ -49,15 +49,15 @@ struct item_list {
 
 /* What the calls of all items have in common. */
 struct item_template {
-	/* run.key is the prefix with its slash. argv is the operands, which may contain "{}". */
+	/* run.key is the prefix with its slash. argv is the operands, with any placeholders. */
 	struct once_call *call;
 	const char *text, *match; /* of -c and --match; NULL: none */
 };
 
 /*
  * Split input into lines, or at each NUL if is_zero is set, and skip empty and repeated items. The
- * list takes over the input. Return 0, or -EBADMSG if the input is not text. Release the list in
- * either case.
+ * list takes over the input. Return 0, or -EBADMSG if the input is not text, or a line has padding,
+ * a leading '#' or a password. Release the list in either case.
  */
 [[nodiscard]] int items_parse(struct item_list *list, struct buf *input, bool is_zero,
 			      const char *prefix, struct err *err);
