@@ -1,12 +1,13 @@
 /*
  * Decodes the text that users write: byte order marks, CRLF line ends, and UTF-16 (RFC 2781).
  *
- * A form that would be misread, such as UTF-16 without a mark, is refused with its name. Damaged
- * UTF-16 is refused too, because a replacement character would silently change a key or a name.
+ * A NUL is refused, because it shows that the input is something else, such as UTF-16 without a
+ * mark. So is damaged UTF-16, because a replacement character would silently change a key or name.
  */
 #include "base/text.h"
 
 #include <errno.h>
+#include <inttypes.h>
 
 #include "base/utf8.h"
 
@@ -27,20 +28,7 @@ static int refuse_encoding(const char *encoding, struct err *err)
 
 bool text_can_detect(struct span start)
 {
-	return start.len >= DETECT_BYTES ||
-	       (span_find(start, '\n') < start.len && span_find(start, '\0') == start.len);
-}
-
-/* Return whether a text begins with two characters of UTF-16 that have one zero byte each. */
-static bool is_unmarked_utf16(struct span start)
-{
-	const char *at = start.data;
-
-	if (start.len < DETECT_BYTES || at[0] == '\n')
-		return false; /* an empty first line cannot wait for further bytes */
-	if (at[0] == '\0')
-		return at[1] != '\0' && at[2] == '\0' && at[3] != '\0';
-	return at[1] == '\0' && at[2] != '\0' && at[3] == '\0';
+	return start.len >= DETECT_BYTES || span_find(start, '\n') < start.len;
 }
 
 int text_detect(struct span start, enum text_encoding *out, struct err *err)
@@ -48,8 +36,6 @@ int text_detect(struct span start, enum text_encoding *out, struct err *err)
 	if (span_starts(start, SPAN_LITERAL("\xff\xfe\0\0")) ||
 	    span_starts(start, SPAN_LITERAL("\0\0\xfe\xff")))
 		return refuse_encoding("UTF-32", err);
-	if (is_unmarked_utf16(start))
-		return refuse_encoding("UTF-16 without a byte order mark", err);
 	if (span_starts(start, SPAN_LITERAL("\xff\xfe")))
 		*out = TEXT_UTF16_LITTLE_ENDIAN;
 	else if (span_starts(start, SPAN_LITERAL("\xfe\xff")))
@@ -102,6 +88,27 @@ int text_check_line_ends(struct span text, struct err *err)
 			      "save the text with LF or CRLF line ends");
 }
 
+int text_refuse_nul(uint64_t line_number, struct err *err)
+{
+	return err_set_hinted(err, -EBADMSG,
+			      ERR_TEXT("line %" PRIu64 " contains a NUL byte", line_number),
+			      "if the text is UTF-16, save it as UTF-8; for items that end with "
+			      "NUL, hashring and once each have -0");
+}
+
+static int check_for_nul(struct span text, struct err *err)
+{
+	const size_t at = span_find(text, '\0');
+	uint64_t line_number = 1;
+
+	if (at == text.len)
+		return 0;
+	for (size_t i = 0; i < at; i++)
+		if (text.data[i] == '\n')
+			line_number++;
+	return text_refuse_nul(line_number, err);
+}
+
 static int convert_file(struct buf *file, enum text_encoding encoding, struct err *err)
 {
 	struct buf converted = BUF_INIT(file->size + buf_left(file));
@@ -131,6 +138,8 @@ int text_decode(struct buf *file, struct err *err)
 
 	if (r == 0 && encoding != TEXT_BYTES)
 		r = convert_file(file, encoding, err);
+	if (r == 0)
+		r = check_for_nul(buf_span(file), err);
 	if (r < 0)
 		return r;
 	marks_size = file->size - skip_marks(buf_span(file)).len;

@@ -8,8 +8,8 @@
  *		...
  *
  * UTF-16 with a byte order mark is converted to UTF-8. No other encoding is guessed, so all other
- * bytes pass unchanged, whether or not they are valid UTF-8. Secrets, values and signed data are
- * not text. For input of unlimited size, use codec/text_stream.h.
+ * bytes but NUL pass unchanged, whether or not they are valid UTF-8. Secrets, values and signed
+ * data are not text. For input of unlimited size, use codec/text_stream.h.
  */
 #ifndef BASE_TEXT_H
 #define BASE_TEXT_H
@@ -24,8 +24,8 @@
  * Convert a whole file from UTF-16 if it has that byte order mark, and drop the mark of either
  * encoding. Line ends are kept. The text in err has no path. Return 0 or:
  *
- *	-EBADMSG	the file is UTF-32, damaged UTF-16 or UTF-16 without a mark, or its
- *			lines end with a carriage return alone
+ *	-EBADMSG	the file is UTF-32 or damaged UTF-16, it contains a NUL, or its lines
+ *			end with a carriage return alone
  *	-EMSGSIZE	the converted text exceeds the limit of the buffer
  */
 [[nodiscard]] int text_decode(struct buf *file, struct err *err);
@@ -68,6 +68,9 @@ bool text_can_detect(struct span start);
  */
 [[nodiscard]] int text_convert(struct buf *out, struct span *rest, enum text_encoding encoding,
 			       bool is_end, struct err *err);
+
+/* Set the error for a NUL in this line, and return -EBADMSG. */
+[[nodiscard]] int text_refuse_nul(uint64_t line_number, struct err *err);
 
 /* Return -EBADMSG if a whole text has several lines that end with CR, and no newline. */
 [[nodiscard]] int text_check_line_ends(struct span text, struct err *err);

@@ -182,13 +182,17 @@ int ini_syntax_parse(const struct ini_source *source, ini_entry_fn *on_entry, vo
 {
 	struct parser p = { .line = 1, .on_entry = on_entry, .arg = arg, .err = err };
 	struct buf text = BUF_INIT(2 * source->text.len); /* UTF-16 grows by at most half */
+	bool is_text;
 	int r;
 
 	buf_add(&text, source->text);
-	r = text_decode(&text, err) < 0 ? -EINVAL : parse_lines(&p, buf_span(&text));
+	is_text = text_decode(&text, err) == 0;
+	r = is_text ? parse_lines(&p, buf_span(&text)) : -EINVAL;
 	buf_release(&text);
 	if (r >= 0)
 		return 0;
+	if (!is_text)
+		return source->path == NULL ? r : err_wrap(err, r, "%s", source->path);
 	if (source->path == NULL)
 		return err_wrap(err, r, "line %zu", p.line);
 	return err_wrap(err, r, "%s:%zu", source->path, p.line);

@@ -3,8 +3,8 @@
  *
  * The first bytes, which reveal the encoding, and all UTF-16 pass through side buffers. Other input
  * is read straight into the splitter. Its lines are examined one by one only after a block has had
- * a carriage return or the first byte of a byte order mark, so plain text costs two calls of memchr
- * for each block.
+ * a carriage return or the first byte of a byte order mark, so plain text costs three calls of
+ * memchr for each block.
  */
 #include "codec/text_stream.h"
 
@@ -52,13 +52,19 @@ char *text_stream_room(struct text_stream *s, size_t *size_out)
 	return buf_room(&s->raw, *size_out);
 }
 
-/* Pass the first `size` bytes of s->room to the splitter. */
+/* Pass the first `size` bytes of s->room to the splitter, but of text only those before a NUL. */
 static void feed_splitter(struct text_stream *s, size_t size)
 {
-	if (s->lines.separator == '\n' && !s->needs_trimming)
-		s->needs_trimming = memchr(s->room, '\r', size) != NULL ||
+	if (s->lines.separator == '\n') {
+		const size_t size_before_nul = span_find(span_of(s->room, size), '\0');
+
+		s->has_nul = size_before_nul < size;
+		size = size_before_nul;
+		s->needs_trimming = s->needs_trimming || memchr(s->room, '\r', size) != NULL ||
 				    memchr(s->room, '\xef', size) != NULL;
-	line_fed(&s->lines, size);
+	}
+	if (size > 0 || !s->has_nul) /* a size of 0 would mark the end */
+		line_fed(&s->lines, size);
 	s->room = NULL;
 }
 
@@ -100,6 +106,8 @@ static int refill(struct text_stream *s, struct err *err)
 	size_t size;
 	int r = 0;
 
+	if (s->has_nul)
+		return text_refuse_nul(s->lines.number, err);
 	if (s->room == NULL)
 		s->room = line_room(&s->lines, &s->room_size);
 	if (s->room == NULL)

@@ -29,6 +29,7 @@ struct text_stream {
 	enum text_encoding encoding;
 	bool is_detected, is_ended;
 	bool needs_trimming; /* a carriage return or the first byte of a mark has occurred */
+	bool has_nul; /* `lines` has received the text up to a NUL, and gets no more */
 	struct buf raw; /* input that has not been decoded yet */
 	struct buf decoded; /* text that is waiting for room in `lines` */
 	size_t decoded_taken;

@@ -307,19 +307,6 @@ hint: use layout ring or balanced" ]
 	seq 50 | hashring map -n --ring ring -R 4 --spread zone | tr '\t' ' ' | cmp - printed
 }
 
-@test "hashring: a NUL in a key is hashed and printed like any other byte" {
-	seq -f 'k_%g' 200 | tr _ '\0' >keys
-	for layout in ring ketama nginx haproxy redis cassandra; do
-		hashring map -l "$layout" -N a,b,c <keys >placed
-		cut -f 1 placed | cmp - keys
-		assert_equal "$(cut -f 2 placed | sort -u | wc -l)" 3
-	done
-	hashring plan --moves <(echo a) <(echo b) <keys | cut -f 1 >moved
-	cmp moved keys
-	hashring grep a -N a <keys >found
-	cmp found keys
-}
-
 @test "hashring: carbon_ch allows the same instance name on different hosts" {
 	printf 'hashring 1\nlayout carbon_ch\nnode a:1 name=x\nnode b:1 name=x\n' >ring
 	assert_equal "$(seq 99 | hashring map -n --ring ring | sort -u)" $'a:1\nb:1'

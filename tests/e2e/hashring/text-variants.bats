@@ -15,7 +15,7 @@ setup() {
 
 	reads_variants keys 'hashring map -N a,b,c keys' "${data[@]}"
 	seq -f '1,"key %g"' 20 >csv
-	reads_variants csv 'hashring map -N a,b,c -t , -k 2 csv' "${data[@]}"
+	reads_variants csv 'hashring map -N a,b,c -t , -k 2 csv' "${data[@]:0:5}"
 	seq -f "$(printf %064d 0)  file-%g" 20 >SUMS
 	reads_variants SUMS 'hashring grep -N a,b,c --manifest a SUMS' "${data[@]}"
 }
@@ -41,4 +41,15 @@ setup() {
 	printf '%s\n' 'Datacenter: dc1' '10.0.0.'{1,2}' rack1 Up Normal 1 KiB 50.00% ' |
 		sed '2s/$/5/; 3s/$/77/' >conf
 	reads_variants conf 'hashring import --from cassandra conf' comment
+}
+
+@test "hashring: a NUL is refused without -0, however long the keys are" {
+	local key
+
+	for key in 1 long-key; do
+		run -65 hashring map -N a,b < <(printf '%s\0' "$key" "$key" "$key")
+		assert_output_has 'line 1 contains a NUL byte'
+		assert_output_has 'have -0'
+	done
+	assert_equal "$(printf '%s\0' 1 2 3 | hashring map -n0 -N a | tr '\0' ,)" a,a,a,
 }

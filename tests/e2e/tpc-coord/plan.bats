@@ -114,7 +114,7 @@ named()
 	[[ $stderr == *"line 3: work: the file is empty"* ]]
 	printf 'select 1;\0drop table t' >work
 	named 65
-	[[ $stderr == *"line 3: work: the file contains a NUL byte"* ]]
+	[[ $stderr == *"line 3: work: line 1 contains a NUL byte"* ]]
 	ln -sf /dev/zero work
 	named 65
 	[ ! -e log ]

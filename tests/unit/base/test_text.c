@@ -120,14 +120,22 @@ static void test_text__utf16_with_a_mark_is_converted(void **state)
 static void test_text__forms_that_would_be_misread_are_refused_by_name(void **state)
 {
 	(void)state;
-	expect(SPAN_LITERAL("x\0\n\0"), -EBADMSG, "the text is UTF-16 without a byte order mark");
-	expect(SPAN_LITERAL("\0x\0y"), -EBADMSG, "the text is UTF-16 without a byte order mark");
 	expect(SPAN_LITERAL("\xff\xfe\0\0x\0\0\0"), -EBADMSG, "the text is UTF-32");
 	expect(SPAN_LITERAL("\xff\xfe\x3d\xd8x\0"), -EBADMSG, "the text is damaged UTF-16");
 	expect(SPAN_LITERAL("\xff\xfe\x00\xde"), -EBADMSG, "the text is damaged UTF-16");
 	expect(SPAN_LITERAL("\xff\xfex\0\n"), -EBADMSG,
 	       "the text is UTF-16 that ends within a character");
 	expect(SPAN_LITERAL("# x\ry\r"), -EBADMSG, "the lines end with a carriage return alone");
+}
+
+static void test_text__a_nul_is_refused_with_its_line(void **state)
+{
+	(void)state;
+	expect(SPAN_LITERAL("x\0\n\0"), -EBADMSG, "line 1 contains a NUL byte");
+	expect(SPAN_LITERAL("\0"), -EBADMSG, "line 1 contains a NUL byte");
+	expect(SPAN_LITERAL("one\r\n\n\0three\n"), -EBADMSG, "line 3 contains a NUL byte");
+	expect(SPAN_LITERAL("one\ntwo\0"), -EBADMSG, "line 2 contains a NUL byte");
+	expect(SPAN_LITERAL("\xff\xfex\0\n\0\0\0"), -EBADMSG, "line 2 contains a NUL byte");
 }
 
 static void test_text__utf16_may_be_longer_than_every_buffer(void **state)

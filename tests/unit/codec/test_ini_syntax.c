@@ -75,8 +75,7 @@ static void test_ini_syntax__malformed_lines_are_errors(void **state)
 static void test_ini_syntax__control_characters_are_errors(void **state)
 {
 	(void)state;
-	expect(SPAN_LITERAL("\na = rm -r /srv/\0old\n"), -EINVAL,
-	       "f:2: the line contains the control character 0x00");
+	expect(SPAN_LITERAL("\na = rm -r /srv/\0old\n"), -EINVAL, "f: line 2 contains a NUL byte");
 	expect(SPAN_LITERAL("# comment\ra = 1\n"), -EINVAL,
 	       "f:1: the line contains the control character 0x0d");
 }
@@ -117,8 +116,7 @@ static void test_ini_syntax__a_file_from_windows_is_decoded(void **state)
 {
 	(void)state;
 	expect(SPAN_LITERAL("\xff\xfek\0=\0\xe9\0\r\0\n\0"), 0, "1<|k|\xc3\xa9>");
-	expect(SPAN_LITERAL("k\0=\0v\0"), -EINVAL,
-	       "f:1: the text is UTF-16 without a byte order mark");
+	expect(SPAN_LITERAL("k\0=\0v\0"), -EINVAL, "f: line 1 contains a NUL byte");
 }
 
 static void test_ini_syntax__an_invisible_character_may_be_only_in_a_value_or_comment(void **state)
