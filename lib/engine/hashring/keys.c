@@ -3,6 +3,8 @@
  */
 #include "engine/hashring/keys.h"
 
+#include <string.h>
+
 #include "base/buf.h"
 #include "base/limit.h"
 #include "base/mem.h"
@@ -19,6 +21,7 @@ struct key_reader {
 	const struct key_choice *choice;
 	const struct ring *ring;
 	struct manifest_reader manifest;
+	bool has_checked_separator;
 	struct buf scratch; /* for manifest_read */
 	char *copies[INPUT_BATCH]; /* storage for keys that are not a part of their record */
 	struct span keys[INPUT_BATCH];
@@ -73,6 +76,48 @@ static int cut_csv_field(struct key_reader *reader, struct span record, size_t i
 	return 1;
 }
 
+/* Return the usual separator that a record has instead of the chosen one, or '\0'. */
+static char find_other_separator(struct span record, char chosen)
+{
+	static const char usual[] = "\t,;";
+	struct span rest = record, field;
+	const bool is_quoted = csv_is_separator(chosen) && record.data[0] == '"' &&
+			       csv_cut(&rest, chosen, &field) > 0;
+
+	if (is_quoted || strchr(usual, chosen) == NULL || span_find(record, chosen) < record.len)
+		return '\0';
+	for (const char *other = usual; *other != '\0'; other++)
+		if (span_find(record, *other) < record.len)
+			return *other;
+	return '\0';
+}
+
+/*
+ * Log an error and return false if the first record that is not empty has the wrong separator. Its
+ * first field would be the whole record.
+ */
+static bool check_separator(struct key_reader *reader, const struct span *records, size_t count,
+			    uint64_t first_line)
+{
+	for (size_t i = 0; i < count && !reader->has_checked_separator; i++) {
+		char other;
+
+		if (records[i].len == 0)
+			continue;
+		reader->has_checked_separator = true;
+		other = find_other_separator(records[i], reader->choice->separator);
+		if (other == '\0')
+			break;
+		log_error_hint(LOG_TEXT("input line %llu: the fields are separated by %s",
+					(unsigned long long)(first_line + i),
+					other == '\t' ? "tabs" : LOG_TEXT("'%c'", other)),
+			       "%s; to hash whole lines, omit -k",
+			       other == '\t' ? "omit -t" : LOG_TEXT("use -t '%c'", other));
+		return false;
+	}
+	return true;
+}
+
 /*
  * Store the key field of each record. Return the number of records before the first invalid one.
  * first_line is the input line of records[0].
@@ -83,6 +128,8 @@ static size_t extract_fields(struct key_reader *reader, const struct span *recor
 	const struct key_choice *choice = reader->choice;
 	bool has_quotes = csv_is_separator(choice->separator) && csv_has_quotes(records, count);
 
+	if (!check_separator(reader, records, count, first_line))
+		return 0;
 	for (size_t i = 0; i < count; i++) {
 		const char *problem = NULL, *hint = "";
 		int r = has_quotes ? cut_csv_field(reader, records[i], i)
@@ -180,6 +227,8 @@ struct record_choice keys_record_choice(const struct key_choice *key, struct rec
 {
 	if (key->field > 0 && csv_is_separator(key->separator))
 		records.csv_separator = key->separator;
+	if (key->field > 1)
+		records.needed_separator = key->separator;
 	return records;
 }
 

@@ -20,7 +20,10 @@ struct key_choice {
 	int is_manifest; /* the key is the path in a line of a checksum manifest */
 };
 
-/* Return records, adapted so that a record may span lines if the key is a field of CSV. */
+/*
+ * Return records, adapted to the key: a record of CSV may span lines, and a blank record is
+ * skipped if it lacks the key field.
+ */
 struct record_choice keys_record_choice(const struct key_choice *key, struct record_choice records);
 
 /* Extracts the keys from the records of one input. */

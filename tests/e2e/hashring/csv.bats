@@ -63,3 +63,31 @@ setup() {
 	assert_equal "$(seq -f '"%g|x' 50 | nodes -t '|' -k 1)" "$(seq -f '"%g' 50 | nodes)"
 	assert_equal "$(seq -f '%g,"a \"b\" c"' 50 | nodes -t , -k 1)" "$(seq 50 | nodes)"
 }
+
+@test "hashring: -k refuses a first record that has only another separator" {
+	local verb
+
+	for verb in map 'grep n1' 'split -o %n'; do
+		# shellcheck disable=SC2086 # a verb with its operands
+		run -65 hashring $verb --ring ring -k 1 <<<$'\nanna,17\nanna,18'
+		assert_output_has "input line 2: the fields are separated by ','"
+		assert_output_has "use -t ','"
+	done
+	run -65 hashring map --ring ring -t , -k 1 <<<'anna;17'
+	run -65 hashring map --ring ring -t ';' -k 2 <<<$'anna\t17'
+	assert_output_has 'separated by tabs'
+	# Other separators are data beside the right one, in quotes, and after the first record.
+	hashring map --ring ring -k 1 <<<$'Smith, Anna\t17'
+	hashring map --ring ring -t , -k 1 <<<'"a;b"'
+	hashring map --ring ring -k 1 <<<$'anna\nSmith, Anna'
+	hashring map --ring ring -t : -k 1 <<<'a,b'
+}
+
+@test "hashring: an empty line is skipped only if it lacks the key field" {
+	printf '1,a\n2,"b\n\nc"\n3,d\n' >clean
+	printf '\n1,a\n\r\n\n2,"b\n\nc"\n3,d\n\n' >spaced
+	hashring map --ring ring -t , -k 2 spaced | cmp - <(hashring map --ring ring -t , -k 2 clean)
+	assert_equal "$(hashring map -n -N only -k 1 <<<$'a\n\nb')" $'only\nonly\nonly'
+	run -65 hashring map --ring ring -t , -k 2 <<<$'\n1,a\n\n2'
+	assert_output_has 'input line 4: field 2 is missing'
+}
