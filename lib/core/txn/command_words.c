@@ -30,7 +30,7 @@ static bool is_escape(const char *at, char quote)
 }
 
 /* Copy the word at *from to *to, and advance both. Return false if a quote or escape is open. */
-static bool copy_word(const char **from, char **to)
+static bool copy_word(const char **from, char **to, bool *has_list_operator)
 {
 	const char *at = *from;
 	char quote = '\0'; /* the quote that is open, if any */
@@ -45,6 +45,8 @@ static bool copy_word(const char **from, char **to)
 			quote = *at;
 			continue;
 		}
+		if (quote == '\0' && (*at == '&' || *at == '|') && at[1] == *at)
+			*has_list_operator = true;
 		if (is_escape(at, quote))
 			at++;
 		if (*at == '\0')
@@ -62,19 +64,22 @@ int command_words_split(const char *command, struct arena *arena, struct command
 	char *room = arena_alloc(arena, strlen(command) + 1, 1);
 	char **items = arena_alloc(arena, COMMAND_WORDS_MAX, sizeof(items[0]));
 	size_t count = 0;
+	bool has_list_operator = false;
 
 	for (command = skip_spaces(command); *command != '\0'; command = skip_spaces(command)) {
 		if (count == COMMAND_WORDS_MAX)
 			return err_set(err, -EINVAL, "the command has more than %d words",
 				       COMMAND_WORDS_MAX);
 		items[count++] = room;
-		if (!copy_word(&command, &room))
+		if (!copy_word(&command, &room, &has_list_operator))
 			return err_set(err, -EINVAL,
 				       "the command has an unclosed quote or a trailing backslash");
 	}
 	if (count == 0 || items[0][0] == '\0')
 		return err_set(err, -EINVAL, "the address does not name a program");
-	*out = (struct command_words){ .items = items, .count = count };
+	*out = (struct command_words){ .items = items,
+				       .count = count,
+				       .has_list_operator = has_list_operator };
 	return 0;
 }
 

@@ -190,7 +190,14 @@ check_config()
 		66|rpc.conf:6: [method b]: cannot find the program|[method b]|command = absent
 		64|must not begin with|[method rpc.b]|command = true
 		0|$HOME is passed to|[method b]|command = echo $HOME
+		64|rpc.conf:6: [method b]: && and|[method b]|command = true && false
+		64|need a shell|[method b]|command = echo 'a b'&&false
+		64|need a shell|[method b]|command = false || true
+		0|$HOME is passed to|[method b]|command = echo $HOME a&b
 	END
+	configure '[method a]' "command = sh -c 'true && true' \"a||b\" \\&\\&" </dev/null
+	rpc serve --config rpc.conf --check-config
+	run -64 rpc serve --listen unix:socket --method 'a=true && false'
 }
 
 @test "methods: root runs nothing that another user can replace" {

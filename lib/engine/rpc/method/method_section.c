@@ -244,6 +244,10 @@ static int read_command(struct method *m, const char *command, struct arena *a, 
 		return err_set(err, -EINVAL,
 			       "the command must have 1 to %d words, with balanced quotes",
 			       METHOD_WORDS_MAX);
+	if (words.has_list_operator)
+		return err_set_hinted(err, -EINVAL,
+				      "&& and || need a shell, and no shell runs the command",
+				      "put the commands in a script, or write sh -c 'A && B'");
 	for (; m->count < words.count; m->count++)
 		m->words[m->count] = words.items[m->count];
 	return m->is_user_missing ? 0 : method_resolve_program(m, a, err);
