@@ -158,7 +158,7 @@ static enum exit_code run_set(const void *given, struct opt_operands operands, s
 {
 	struct buf request = BUF_INIT(REQUEST_BYTES);
 	struct maintenance_request wanted = { .for_ms = MAINTENANCE_MS };
-	const char *required_state;
+	const char *required_state = "up", *hint = "";
 	enum exit_code code;
 
 	for (size_t i = 1; i < operands.count; i++)
@@ -183,9 +183,12 @@ static enum exit_code run_set(const void *given, struct opt_operands operands, s
 		buf_addf(&request, "maintain\t%llu",
 			 (unsigned long long)(wanted.is_on ? wanted.for_ms : 0));
 	buf_addf(&request, "\t%s", operands.items[0]);
-	required_state = wanted.is_maintenance ? "known" : "up";
-	code = send_request(given, request.data, operands.items[0], required_state, /* hint */ "",
-			    out);
+	if (wanted.is_maintenance) {
+		required_state = "known";
+		hint = "hbmon status lists the names; for one that will appear later, give a "
+		       "pattern, as in 'web9*'";
+	}
+	code = send_request(given, request.data, operands.items[0], required_state, hint, out);
 	buf_release(&request);
 	if (code != EXIT_YES || !wanted.is_maintenance)
 		return code;

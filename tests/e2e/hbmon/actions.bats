@@ -86,6 +86,20 @@ has_no_condition()
 	assert_status 64
 }
 
+@test "hbmon: maintenance refuses an unknown name, but not a pattern for a future one" {
+	watch --detect 10m
+	run -66 hbmon set --listen "$monitor" a maintenance=on until=+1h
+	assert_output_has 'a: no sender or job of that name is known'
+	assert_output_has 'give a pattern'
+	hbmon set --listen "$monitor" 'b*' maintenance=on until=+1h
+	send a --interval 1m
+	send b --interval 1m
+	hbmon wait --listen "$monitor" -w 60 a b
+	assert_equal "$(hbmon status --listen "$monitor" b | cut -f 8)" maintenance
+	has_no_condition a
+	hbmon set --listen "$monitor" gone maintenance=off
+}
+
 @test "hbmon: maintenance suspends the retries of a hook, also across restarts" {
 	mkdir state
 	mkfifo gate

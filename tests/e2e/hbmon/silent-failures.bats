@@ -113,6 +113,15 @@ job()
 	hbmon until -w 60 -c '! is_busy'
 }
 
+@test "checks: a negated [[ fails where the shell lacks it" {
+	local expected=2
+
+	! sh -c '[[ x ]]' 2>/dev/null || expected=0
+	run -"$expected" hbmon probe --once -t 60 'exec:! [[ -e nothing ]]'
+	[ "$expected" -eq 0 ] || assert_output_has '[[: command not found'
+	hbmon until -w 60 -c '! [[ -e nothing ]]'
+}
+
 # is_listed NAME [MONITOR]
 is_listed()
 {

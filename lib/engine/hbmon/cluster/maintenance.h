@@ -36,6 +36,9 @@ void maintenance_free(struct maintenance *m);
  */
 bool maintenance_selects(const char *selector, const struct subject *s);
 
+/* Return whether a selector is a plain name. */
+bool maintenance_is_name(const char *selector);
+
 /*
  * Start maintenance for for_ms, at most MAINTENANCE_MS_MAX, or end it with 0. Return the position
  * of the rule in the shared state.

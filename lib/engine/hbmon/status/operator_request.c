@@ -101,7 +101,7 @@ static void apply(void *arg, struct subject *s)
 {
 	struct operator_request *request = arg;
 	struct operator_requests *o = request->owner;
-	bool is_applied = true; /* for MAINTAIN, which the caller has already applied */
+	bool is_applied = true; /* for MAINTAIN, which the caller applies */
 
 	if (!maintenance_selects(request->pattern, s))
 		return;
@@ -141,11 +141,14 @@ bool operator_requests_apply(struct operator_requests *o, struct span request, s
 
 	if (!parse_request(&r, request))
 		return false;
-	if (r.kind == MAINTAIN)
-		o->position = maintenance_set(o->maintenance, r.pattern, r.for_ms);
 	subject_table_each(o->config.subjects, apply, &r);
-	if (r.kind == MAINTAIN)
+	if (r.kind == MAINTAIN) {
 		write_monitor(&r);
+		/* The subject that a mistyped name was meant for would go on alerting. */
+		if (r.count == 0 && r.for_ms > 0 && maintenance_is_name(r.pattern))
+			return false;
+		o->position = maintenance_set(o->maintenance, r.pattern, r.for_ms);
+	}
 	o->change_number = shared_state_sync(o->config.shared)->table.last_number;
 	return r.count > 0 || r.kind == MAINTAIN;
 }
