@@ -103,6 +103,30 @@ int ring_edit_set(struct span text, struct span node, struct span key, struct sp
 	return r;
 }
 
+void ring_edit_set_live(struct span text, const struct ring_spec *spec, const bool *is_live,
+			struct buf *to)
+{
+	const bool has_repeats = spec->entries != nullptr;
+	const struct ring_node *lines = has_repeats ? spec->entries : spec->nodes;
+	const uint32_t count = has_repeats ? spec->entry_count : spec->node_count;
+	struct cut cut;
+
+	/* The lines are in file order, so each search continues after the previous line. */
+	for (uint32_t i = 0; i < count && find_node(text, span_str(lines[i].address), &cut); i++) {
+		const bool is_listed = is_live[has_repeats ? lines[i].node : i];
+
+		buf_add(to, cut.before);
+		if (is_listed && lines[i].state == RING_STATE_DOWN)
+			add_line(to, cut.line, SPAN_LITERAL("state"), SPAN_LITERAL(""));
+		else if (!is_listed && lines[i].state == RING_STATE_UP)
+			add_line(to, cut.line, SPAN_LITERAL("state"), SPAN_LITERAL("down"));
+		else
+			buf_add(to, cut.line);
+		text = cut.after;
+	}
+	buf_add(to, text);
+}
+
 int ring_edit_remove(struct span text, struct span node, struct buf *to)
 {
 	struct cut cut;

@@ -22,6 +22,13 @@
 [[nodiscard]] int ring_edit_set(struct span text, struct span node, struct span key,
 				struct span value, struct buf *to);
 
+/*
+ * Turn each node that is up or down into the state that is_live gives for its index. spec must have
+ * been parsed from text.
+ */
+void ring_edit_set_live(struct span text, const struct ring_spec *spec, const bool *is_live,
+			struct buf *to);
+
 /* Remove a node's line. Return 0, or -ENOENT if there is no such node. */
 [[nodiscard]] int ring_edit_remove(struct span text, struct span node, struct buf *to);
 

@@ -322,3 +322,31 @@ predicts_loss() {
 		assert_stderr_has 'cannot buffer more than 1 GiB'
 	done
 }
+
+@test "hashring node live: changes only between up and down" {
+	printf '%s\n' 'hashring 1' 'layout haproxy' 'node a:1 # first' 'node b:1 state=down weight=2' \
+		'node c:1 state=drain' 'node d:1 state=backup' 'node e:1 state=drain' \
+		'node f:1 state=backup' 'node g:1 state=down' 'node h:1' | tee ring >old
+	printf '\xef\xbb\xbfb:1\r\n\n# comment\nc:1 # drained\nd:1\nh:1\nh:1' >list
+	hashring node --ring ring --dry-run live list
+	cmp ring old
+	run -0 --separate-stderr hashring node --ring ring live - <list
+	assert_output_has $'a:1\tb:1'
+	sed 's/a:1/& state=down/; /b:1/s/ state=down//' old | cmp - ring
+	printf '%s\n' 'hashring 1' 'layout nginx-consistent' 'node '{a,b,a}:1 >ring
+	hashring node --ring ring live - <<<b:1
+	assert_equal "$(grep -c 'a:1 state=down' ring)" 2
+	hashring node --ring ring live - <<<$'a:1\nb:1'
+	run -1 grep state ring
+}
+
+@test "hashring node live: a doubtful list leaves the ring unchanged" {
+	run -65 hashring node --ring ring live - <<<'# none'
+	assert_output_has 'standard input: the list of live nodes is empty'
+	run -65 hashring node --ring ring live - <<<$'a\nd'
+	assert_output_has 'line 2: the ring has no node d'
+	run -66 hashring node --ring ring live absent
+	run -64 hashring node --ring ring live a b
+	run -1 hashring node --ring ring --max-move 30 live - <<<a
+	cmp ring old
+}

@@ -255,10 +255,10 @@ ring_of() {
 	run -0 --separate-stderr hashring export ring
 	assert_stderr_has 'numbered by position'
 	ring_of haproxy 'a:1 id=1' 'b:1 id=2'
-	filter=$(grep -A1 "awk 'NR == FNR { up" "$BATS_TEST_DIRNAME/../../../man/hashring-change.1")
+	filter=$(grep 'ring live -' "$BATS_TEST_DIRNAME/../../../man/hashring-change.1")
 	run -0 --separate-stderr sh -c "$filter" <<<b:1
-	[ -z "$stderr" ]
-	assert_equal "$(grep server <<<"$output")" $'\tserver s2 b:1 id 2'
+	assert_equal "$(grep server <<<"$output")" \
+		$'\tserver s1 a:1 id 1 disabled\n\tserver s2 b:1 id 2'
 	run -65 sh -c "$filter" </dev/null
 }
 
