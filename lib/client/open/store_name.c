@@ -45,21 +45,20 @@ static struct span path_of(const char *url, struct span text)
 	return span_of(text.data, span_find(text, '?'));
 }
 
-/* Return the offset of the first '#' that follows a blank, or the length of text. */
-static size_t comment_at(struct span text)
+/*
+ * Return whether a name may end in a comment that would select another store. Unlike a database on a
+ * server, a local store is created under any name, so the rule for a new one is stricter.
+ */
+static bool may_have_comment(const char *url, struct span path)
 {
-	for (size_t i = 1; i < text.len; i++)
-		if (text.data[i] == '#' && (text.data[i - 1] == ' ' || text.data[i - 1] == '\t'))
-			return i;
-	return text.len;
-}
+	char *file = mem_copy(path.data, path.len);
+	const char *name = file + (path.len - path_last(path).len);
+	bool is_suspect = store_url_is_local(url)
+				  ? strpbrk(name, " \t#;") != NULL && shared_file_is_new(file)
+				  : strstr(name, " #") != NULL;
 
-/* Return what does not belong in the last component of a path, or NULL. */
-static const char *find_stray(struct span name)
-{
-	if (span_find(name, '\n') < name.len)
-		return "a newline";
-	return comment_at(name) < name.len ? "a comment" : invisible_find(name);
+	mem_free(file);
+	return is_suspect;
 }
 
 /* Return the path that the user has probably meant. The caller frees it. */
@@ -70,8 +69,7 @@ static char *intended_path(struct span path)
 	bool is_skipping = false;
 
 	buf_add(&out, span_of(path.data, path.len - name.len));
-	name.len = span_find(name, '\n');
-	name = span_trim_end(span_of(name.data, comment_at(name)));
+	name = span_trim_end(span_of(name.data, span_find(name, '\n')));
 	for (; name.len > 0; name = span_from(name, 1)) {
 		if ((name.data[0] & 0xc0) != 0x80) /* a character of UTF-8 starts here */
 			is_skipping = invisible_name(name) != NULL;
@@ -109,7 +107,8 @@ int store_name_check(const char *url, struct err *err)
 {
 	const struct span literal = path_of(url, span_str(url));
 	const struct span path = path_of(url, store_name_trim(url));
-	const char *stray = find_stray(path_last(path));
+	const struct span name = path_last(path);
+	const char *stray = span_find(name, '\n') < name.len ? "a newline" : invisible_find(name);
 	struct err found;
 
 	if (stray != NULL) {
@@ -119,6 +118,10 @@ int store_name_check(const char *url, struct err *err)
 			(void)suggest_renaming(literal, err);
 		return -EINVAL;
 	}
+	if (may_have_comment(url, path))
+		return err_set_hinted(err, -EINVAL,
+				      "the name of a new store cannot contain a blank, # or ;",
+				      "put a comment on a line of its own, or choose another name");
 	if (literal.len == path.len || !store_url_is_local(url))
 		return 0;
 	err_set(&found, 0, "there is a store whose name ends in a blank or a line end");

@@ -15,8 +15,12 @@ char *store_name_private_path(void);
 struct span store_name_trim(const char *url);
 
 /*
- * Return -EINVAL if the last component of the URL's path has a comment or an invisible character,
- * or if a local store exists under the name that store_name_trim shortens. Otherwise return 0.
+ * Return -EINVAL for a URL that has probably picked up stray text, and otherwise 0:
+ *
+ * - The last component of its path has a newline or an invisible character.
+ * - That component has a blank, '#' or ';', and no local store exists there. For a server, only
+ *   " #" is refused.
+ * - A local store exists under the name that store_name_trim shortens.
  */
 [[nodiscard]] int store_name_check(const char *url, struct err *err);
 

@@ -35,12 +35,12 @@ paste_from()
 	export HOLDFAST_STORE=local:$PWD/other
 	mkdir elsewhere
 	for reader in holder waiter; do
-		run_tool dlock run -s 'local:a store' --stop-on-failure --slots 1 web -- false
+		run_tool dlock run -s 'local:a&store' --stop-on-failure --slots 1 web -- false
 		[ "$reader" = holder ] ||
-			run_tool dlock run -s 'local:a store' --stop-on-failure --slots 1 web \
+			run_tool dlock run -s 'local:a&store' --stop-on-failure --slots 1 web \
 				-- true
 		(cd elsewhere && paste_from 'dlock break')
-		dlock run -s 'local:a store' --stop-on-failure --slots 1 web -- true
+		dlock run -s 'local:a&store' --stop-on-failure --slots 1 web -- true
 	done
 }
 
@@ -87,7 +87,8 @@ paste_from()
 
 @test "hints: a lost store of any name is created again" {
 	mkdir "${paths[3]}"
-	for path in "${names[@]}" "${paths[3]}/store"; do
+	# No store is created under a name with a blank, # or a semicolon.
+	for path in "${names[@]//[[:blank:]#;]/}" "${paths[3]}/store"; do
 		dcount incr -s "local:$PWD/$path" n
 		rm -- "$path"
 		run_tool dcount incr -s "local:$PWD/$path" n

@@ -30,15 +30,33 @@ setup()
 	assert_equal "$(echo s.db*[[:space:]]*)" 's.db*[[:space:]]*'
 }
 
-@test "store name: a comment or an invisible character is refused, but only in the name" {
-	for url in 'local:s.db  # for cron' $'local:s.db\xc2\xa0' $'local:\xe2\x80\x8bs.db' \
-		$'local:s.db\r?namespace=a' $'local:s.db\n# for cron' \
-		'postgres://127.0.0.1:1/app # ours'; do
+@test "store name: no store is created under a name with a blank, # or a semicolon" {
+	for end in '  ; for cron' '  # for cron' ';' '#cron' $'\tcron' ' ?namespace=a'; do
+		echo "store = local:$PWD/s.db$end" >holdfast.conf
+		run -64 dcount next n
+		run -64 dlock --show-store
+		HOLDFAST_STORE=local:$PWD/s.db$end run -64 once --new-store job -- touch ran
+		run -64 paxosctl copy local:s.db "local:s.db$end"
+	done
+	assert_output_has 'cannot contain a blank, # or ;'
+	run -64 dcount get -s 'postgres://127.0.0.1:1/app # ours' n
+	assert_no_output find . -name ran -o -name '*[[:space:]#;]*'
+}
+
+@test "store name: an existing store opens although its name has a blank, # or a semicolon" {
+	for file in s.db*; do mv "$file" "our #1; s.db${file#s.db}"; done
+	echo "store = local:$PWD/our #1; s.db" >holdfast.conf
+	assert_equal "$(dcount incr n)" 8
+}
+
+@test "store name: an invisible character is refused, but only in the name" {
+	for url in $'local:s.db\xc2\xa0' $'local:\xe2\x80\x8bs.db' $'local:s.db\r?namespace=a' \
+		$'local:s.db\n# for cron'; do
 		run -64 dcount get -s "$url" n
 		assert_output_has 'the name of the store contains'
 	done
 	mkdir $'disk #1\xc2\xa0'
-	dcount incr -s $'local:disk #1\xc2\xa0/s#1.db' n
+	dcount incr -s $'local:disk #1\xc2\xa0/s.db' n
 	for url in $'redis://:a #b\xc2\xa0@127.0.0.1:1' \
 		$'postgres://u:a #b\xc2\xa0@127.0.0.1:1/app' \
 		$'postgres://127.0.0.1:1/app?password=a #b\xc2\xa0'; do
@@ -47,7 +65,7 @@ setup()
 }
 
 @test "store name: a store with a stray character is refused, with a command that renames it" {
-	for end in $'\r' $'\n' ' # for cron' $'\xc2\xa0'; do
+	for end in $'\r' $'\n' $'\xc2\xa0'; do
 		for file in s.db*; do mv "$file" "s.db$end${file#s.db}"; done
 		run -64 --separate-stderr dcount get -s "local:s.db$end" n
 		bash -c "${stderr##*run: }"

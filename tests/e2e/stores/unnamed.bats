@@ -100,10 +100,10 @@ open_private_stores()
 }
 
 @test "relative store: HOLDFAST_STORE opens an existing one, but creates none" {
-	export HOLDFAST_STORE='local:my store?namespace=a'
+	export HOLDFAST_STORE='local:my&store?namespace=a'
 	run_tool dcount next n
 	assert_status 64
-	[ ! -e 'my store' ]
+	[ ! -e 'my&store' ]
 	assert_equal "$(sh -c "${stderr##*here: }; dcount next n")" 1
 	assert_equal "$(dcount next n)" 2
 	run -64 dlock job -- env -C home dcount next n
