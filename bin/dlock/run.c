@@ -52,8 +52,8 @@ static const struct opt options[] = {
 	OPT_FLAG_VALUE("shared", 0, run_config, mode, LOCK_SHARED, "take a shared lock"),
 	OPT_FLAG_VALUE("exclusive", 'x', run_config, mode, LOCK_EXCLUSIVE,
 		       "take an exclusive lock (default)"),
-	OPT_TEXT("command", 'c', run_config, command, "TEXT",
-		 "run TEXT in the shell, with pipefail", .is_command = true),
+	OPT_TEXT("command", 'c', run_config, command, "TEXT", "run TEXT with /bin/sh -c",
+		 .is_command = true),
 	OPT_NUMBER("slots", 'N', run_config, slots, "N", 1, 65536,
 		   "allow up to N concurrent holders", .conflicts = "shared exclusive also"),
 	OPT_FLAG("stop-on-failure", 0, run_config, stops_on_failure,
@@ -258,7 +258,7 @@ static bool check_texts(const struct run_config *c)
 {
 	struct err err;
 
-	if (shell_check(SHELL_PIPEFAIL, c->command, &err) < 0)
+	if (shell_check(SHELL_POSIX, c->command, &err) < 0)
 		log_error_cause(&err, "--command");
 	else if (shell_check(SHELL_POSIX, c->on_lost, &err) < 0)
 		log_error_cause(&err, "--on-lost");
@@ -301,7 +301,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	const struct run_config *c = given;
 	uint64_t ttl_s = c->ttl_ms == 0 ? LOCK_DEFAULT_TTL_S : (c->ttl_ms + 999) / 1000;
 	enum exit_code code;
-	struct shell_command text = { .kind = SHELL_PIPEFAIL, .text = c->command };
+	struct shell_command text = { .kind = SHELL_POSIX, .text = c->command };
 	struct arena words = ARENA_INIT;
 
 	(void)out; /* the command owns the output */

@@ -36,7 +36,7 @@ complete -c dlock -n '__dlock_types run -ge 0' -l also -x -d 'take this lock too
 complete -c dlock -n '__dlock_types run -ge 0' -s n -l no-wait -d 'exit with status 75 if the lock is held'
 complete -c dlock -n '__dlock_types run -ge 0' -l shared -d 'take a shared lock'
 complete -c dlock -n '__dlock_types run -ge 0' -s x -l exclusive -d 'take an exclusive lock (default)'
-complete -c dlock -n '__dlock_types run -ge 0' -s c -l command -x -d 'run TEXT in the shell, with pipefail'
+complete -c dlock -n '__dlock_types run -ge 0' -s c -l command -x -d 'run TEXT with /bin/sh -c'
 complete -c dlock -n '__dlock_types run -ge 0' -s N -l slots -x -d 'allow up to N concurrent holders'
 complete -c dlock -n '__dlock_types run -ge 0' -l stop-on-failure -d 'if the command fails or this host dies, grant no slot until \'dlock break\''
 complete -c dlock -n '__dlock_types run -ge 0' -s w -l wait -x -d 'maximum wait for the lock and for an unavailable store'

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# dlock -c: a pipeline fails if any part does, and the text otherwise means what it does in /bin/sh.
+# dlock -c: the text means what it does in /bin/sh, as in a crontab.
 # shellcheck disable=SC2154,SC2016 # set by helpers; expanded by the command's shell
 
 bats_require_minimum_version 1.5.0
@@ -11,29 +11,27 @@ setup()
 	export HOLDFAST_STORE=local:$PWD/store.db
 }
 
-@test "dlock -c: a pipeline fails if its first command fails" {
-	local text
+@test "dlock -c: a reader that exits early does not reverse a condition" {
+	seq -f 'order-%g,paid' 100000 >ledger
+	dlock job -c 'cut -d, -f1 ledger | grep -qx order-17 || touch paid-again'
+	[ ! -e paid-again ]
+	run -0 dlock job -c 'cat ledger | head -n 1'
+}
 
-	echo '(exit 3) | cat' >script
-	for text in '(exit 3) | gzip >dump' 'x="$( (exit 3) | cat)"' '. ./script' \
-		'[ ! -e absent ] && (exit 3) | cat' \
-		'if ! test -e absent; then (exit 3) | cat; fi'; do
-		run -3 dlock job -c "$text"
+@test "dlock -c: a text has the status and output that it has in /bin/sh" {
+	local text expected
+
+	for text in '(exit 3) | cat' 'true | (exit 3)' 'false; echo "$unset" "$0" $# | cat' \
+		'GROUPS=web; echo "$GROUPS" "a\tb" {a,b} | cat' '! false | true'; do
+		run --separate-stderr /bin/sh -c "$text"
+		expected="$status $output"
+		run --separate-stderr dlock job -c "$text"
+		assert_equal "$status $output" "$expected"
 	done
 }
 
-@test "dlock -c: a text with a pipeline otherwise behaves as in /bin/sh" {
-	local text expected
-
-	for text in 'false; echo "$unset" "$0" $#' 'echo "a\tb" {a,b}; echo -n c; echo -e d' \
-		'IFS=:; echo a b' '. ./absent; echo continued' 'exec 3<absent; echo continued' \
-		'! false | true' 'if ! false 2>&1 | true; then echo yes; fi' \
-		'! { false | true; }'; do
-		run --separate-stderr /bin/sh -c "true | true; $text"
-		expected="$((status != 0)) $output"
-		run --separate-stderr env SHELLOPTS=errexit dlock job -c "true | true; $text"
-		assert_equal "$((status != 0)) $output" "$expected"
-	done
+@test "dlock: under bash -o pipefail, a pipeline fails if its first command fails" {
+	run -3 dlock job -- bash -o pipefail -c '(exit 3) | gzip >dump'
 }
 
 @test "dlock: a lock records the name of its program, but no argument" {

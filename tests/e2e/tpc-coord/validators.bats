@@ -205,15 +205,16 @@ start_daemon()
 	committed 'put f good' 'delete a' "unchecked '*'" 'validate true'
 }
 
-@test "validators: a failure inside a pipeline refuses the change" {
-	change 'put conf bad' 'validate grep worker conf | tail -n 1'
+@test "validators: a pipeline has the status of its last command, as in /bin/sh" {
+	seq -f 'broken %g' 100000 >long
+	change 'put conf long' 'validate if cat conf | grep -q broken; then exit 1; fi'
+	assert_status 1
+	change 'put conf bad' "validate bash -o pipefail -c 'grep worker conf | tail -n 1'"
 	assert_status 1
 	[ ! -e app/conf ]
-	change 'put conf bad' 'validate ! grep broken conf | cat'
-	assert_status 1
-	address="remote-file:tpc-coord file-hook --validate 'grep worker conf | cat' app" \
-		change 'put conf bad'
-	assert_status 1
+	address="remote-file:tpc-coord file-hook --validate 'cat conf | head -n 1' app" \
+		change 'put conf long'
+	assert_status 0
 	# shellcheck disable=SC2016 # the validator expands it
 	change 'put conf good' 'validate false; grep worker conf $UNSET | tail -n 1'
 	assert_status 0

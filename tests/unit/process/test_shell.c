@@ -6,7 +6,6 @@
 #include "unit/unit.h"
 
 #include "process/shell.h"
-#include "process/shell_syntax.h"
 
 static void test_shell__an_unquoted_bash_redirection_is_refused_for_sh(void **state)
 {
@@ -37,31 +36,6 @@ static void test_shell__quotes_backslashes_and_comments_are_skipped(void **state
 	(void)state;
 	for (size_t i = 0; i < ARRAY_COUNT(texts); i++)
 		assert_int_equal(shell_check(SHELL_POSIX, texts[i], NULL), 0);
-}
-
-static void test_shell__a_negation_counts_only_for_its_own_pipeline(void **state)
-{
-	static const char *const negated[] = {
-		"! a | b",         "if ! a 2>&1 | b; then c; fi", "a && ! (b; c | d)",
-		"! { a; b | c; }", "a\n! b 'x;y' \\\n| c",        "! eval \"$a\""
-	};
-	static const char *const plain[] = { "a | b",
-					     "[ ! -e f ] && a | b",
-					     "! a; b | c",
-					     "if ! a; then b | c; fi",
-					     "find . ! -name x | a",
-					     "! a || b | c",
-					     "a | b # ! c | d",
-					     "a '! b' | c" };
-
-	(void)state;
-	for (size_t i = 0; i < ARRAY_COUNT(negated); i++)
-		assert_true(shell_syntax_scan(negated[i]).has_negated_pipeline);
-	for (size_t i = 0; i < ARRAY_COUNT(plain); i++) {
-		assert_true(shell_syntax_scan(plain[i]).may_have_pipeline);
-		assert_false(shell_syntax_scan(plain[i]).has_negated_pipeline);
-	}
-	assert_false(shell_syntax_scan("a || grep 'b|c' . \\|").may_have_pipeline);
 }
 
 static void test_shell__blank_text_is_refused_for_every_shell(void **state)
