@@ -137,7 +137,7 @@ all_refuse()
 
 @test "a client's configuration can be masked with a link to /dev/null" {
 	ln -s /dev/null holdfast.conf
-	XDG_CONFIG_HOME=$PWD dlock --show-store
+	XDG_CONFIG_HOME=$PWD paxosctl --show-store
 }
 
 @test "a wrapped command is not checked, and neither is a tool next to the running one" {
