@@ -44,7 +44,7 @@ complete -c once -n '__once_types run -ge 0' -l match -x -d 'text that must matc
 complete -c once -n '__once_types run -ge 0' -l diverge -x -d 'let a variable (NAME=), or a runbook\'s steps or directory (PWD=), differ from earlier calls'
 complete -c once -n '__once_types run -ge 0' -l no-sync -d 'do not flush the file systems before storing results; all steps inherit this'
 complete -c once -n '__once_types run -ge 0' -s q -l quiet -d 'report only failures, and neither replays nor the progress of steps'
-complete -c once -n '__once_types run -ge 0' -s Q -l silent -d 'like --quiet, and print the command\'s output only if it fails'
+complete -c once -n '__once_types run -ge 0' -s Q -l silent -d 'like --quiet, and print the command\'s log only if it fails'
 complete -c once -n '__once_types run -ge 0' -l status-fd -x -d 'write the outcome to this descriptor as JSON'
 complete -c once -n '__once_types run -ge 0' -l pass-credentials -d 'let the command inherit the store password in HOLDFAST_USER or --store'
 complete -c once -n '__once_types run -ge 0' -l retries -x -d 'retry a failed command up to N times (default: 0)'

@@ -158,8 +158,8 @@ static void set_result(struct once_call *call, const struct once_command *c)
 		r->cut = lacks_output ? REQUEST_OUT_CUT : 0U;
 		return;
 	}
-	call->is_output_masked = credentials_mask(&c->out, /* is_growing */ false, &r->out);
-	(void)credentials_mask(&c->err, /* is_growing */ false, &r->err); /* it is only a log */
+	call->is_output_masked = credentials_mask(&c->out, CAPTURE_DATA, &r->out);
+	(void)credentials_mask(&c->err, CAPTURE_LOG, &r->err);
 	r->cut = output_capture_is_cut(&c->err) ? REQUEST_ERR_CUT : 0U;
 	if (output_capture_is_cut(&c->out) || call->is_output_masked)
 		r->cut |= REQUEST_OUT_CUT;

@@ -6,12 +6,13 @@
  */
 #include "engine/once/credentials.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "base/array.h"
 #include "base/num.h"
+#include "base/redact.h"
 
 #include "base/banned.h"
 
@@ -21,47 +22,54 @@ enum {
 	PART_BYTES_MIN = 4 /* of a truncated value; a shorter match is probably a coincidence */
 };
 
-static bool contains(struct span name, const char *word)
+/* Each list of texts in names is separated by spaces. */
+#define SECRET_ENDINGS "PASS PASSWORD PASSWD PASSPHRASE SECRET TOKEN _PWD"
+#define KEY_ENDINGS "API_KEY ACCESS_KEY PRIVATE_KEY AUTH"
+#define POINTER_ENDINGS "_NAME FILE DIR PATH"
+
+enum name_place : uint8_t {
+	ANYWHERE,
+	AT_WORD_END,
+	AT_NAME_END
+};
+
+static bool name_has(struct span name, const char *list, enum name_place place)
 {
-	for (; name.len > 0; name = span_from(name, 1))
-		if (span_case_starts(name, span_str(word)))
-			return true;
+	struct span rest = span_str(list), text;
+
+	while (span_cut(&rest, ' ', &text))
+		for (size_t end = text.len; end <= name.len; end++) {
+			const bool is_place =
+				end == name.len || place == ANYWHERE ||
+				(place == AT_WORD_END && !isalpha((uint8_t)name.data[end]));
+
+			if (is_place && span_case_ends(span_of(name.data, end), text))
+				return true;
+		}
 	return false;
 }
 
 enum credential_kind credential_kind_of(struct span name)
 {
-	static const char *const words[] = { "PASS", "SECRET", "TOKEN", "_PWD" };
-
-	for (size_t i = 0; i < ARRAY_COUNT(words); i++)
-		if (contains(name, words[i]))
-			return span_case_ends(name, SPAN_LITERAL("_NAME")) ? CREDENTIAL_NAME
-									   : CREDENTIAL_SECRET;
-	return CREDENTIAL_NONE;
+	if (name_has(name, SECRET_ENDINGS, AT_WORD_END) &&
+	    !name_has(name, POINTER_ENDINGS, AT_NAME_END))
+		return CREDENTIAL_SECRET;
+	return name_has(name, SECRET_ENDINGS, ANYWHERE) ? CREDENTIAL_LOOKALIKE : CREDENTIAL_NONE;
 }
 
 /*
- * Return the value of the environment entry NAME=VALUE if it must be masked, or else an empty span.
- * Commands often drop a final line end, so that is no part of the secret.
+ * Return whether the variable with this name and value must be masked. The value has no final line
+ * end, because commands often drop that.
  */
-static struct span secret_of(const char *entry)
+static bool is_secret(struct span name, struct span value, bool is_log)
 {
-	static const char *const path_suffixes[] = { "FILE", "DIR", "PATH", "ASKPASS" };
-	const struct span name = span_of(entry, strcspn(entry, "="));
-	const char *value = entry[name.len] == '=' ? entry + name.len + 1 : "";
-	const struct span none = { .len = 0 };
-	size_t size = strlen(value);
-
-	while (size > SECRET_BYTES_MIN && (value[size - 1] == '\n' || value[size - 1] == '\r'))
-		size--;
-	if (size < SECRET_BYTES_MIN || credential_kind_of(name) != CREDENTIAL_SECRET)
-		return none;
-	if (size <= WORD_BYTES_MAX && strspn(value, "abcdefghijklmnopqrstuvwxyz") == size)
-		return none;
-	for (size_t i = 0; i < ARRAY_COUNT(path_suffixes); i++)
-		if (span_case_ends(name, span_str(path_suffixes[i])))
-			return none;
-	return span_of(value, size);
+	if (value.len <= WORD_BYTES_MAX &&
+	    strspn(value.data, "abcdefghijklmnopqrstuvwxyz") == value.len)
+		return false;
+	if (name_has(name, POINTER_ENDINGS " ASKPASS", AT_NAME_END))
+		return false;
+	return name_has(name, SECRET_ENDINGS, is_log ? ANYWHERE : AT_WORD_END) ||
+	       (is_log && name_has(name, KEY_ENDINGS, AT_WORD_END));
 }
 
 /* Return the size of the longest end of `first` with which `second` starts, or 0 if it is short. */
@@ -138,30 +146,60 @@ static void mask_quoted(struct span text, struct span secret, char *copy)
 			memset(copy + i, '*', quoted_size(span_from(text, i), secret));
 }
 
+/* Hide the passwords in the URLs of a log. Each word is taken alone, and can only get shorter. */
+static void mask_urls(struct buf *log)
+{
+	const char *const limit = log->data + log->size;
+	char *kept = log->data;
+
+	for (char *word = log->data, *end; word <= limit; word = end + 1) {
+		char separator;
+
+		end = word + strcspn(word, " \t\n\"");
+		separator = *end;
+		*end = '\0';
+		if (strstr(word, "://") != nullptr)
+			redact_valid_url(word);
+		kept = strchr(memmove(kept, word, strlen(word) + 1), '\0');
+		*kept++ = separator;
+	}
+	log->size = (size_t)(kept - log->data) - 1;
+}
+
 /* The search uses the original, because one secret may contain another. */
-bool credentials_mask(const struct output_capture *capture, bool is_growing, struct buf *out)
+bool credentials_mask(const struct output_capture *capture, enum capture_kind kind, struct buf *out)
 {
 	const struct span text = buf_span(&capture->kept);
-	const bool is_cut = output_capture_is_cut(capture);
+	const bool is_cut = output_capture_is_cut(capture), is_log = kind != CAPTURE_DATA;
 	const bool lacks_start = is_cut && capture->keeps_end;
-	const bool lacks_end = is_growing || (is_cut && !capture->keeps_end);
+	const bool lacks_end = kind == CAPTURE_GROWING_LOG || (is_cut && !capture->keeps_end);
 
 	buf_reset(out);
 	buf_add(out, text);
 	if (out->size == 0)
 		return false;
 	for (char **entry = environ; *entry != NULL; entry++) {
-		const struct span secret = secret_of(*entry);
+		const struct span name = span_of(*entry, strcspn(*entry, "="));
+		struct span value = span_str(*entry + name.len + ((*entry)[name.len] == '='));
 		size_t tail_size;
 
-		if (secret.len == 0)
+		while (value.len > SECRET_BYTES_MIN &&
+		       strchr("\r\n", value.data[value.len - 1]) != nullptr)
+			value.len--;
+		if (value.len < SECRET_BYTES_MIN)
 			continue;
-		mask_whole(text, secret, out->data);
-		mask_quoted(text, secret, out->data);
+		if (is_secret(name, value, is_log)) {
+			mask_whole(text, value, out->data);
+			mask_quoted(text, value, out->data);
+		} else if (!is_log || !redact_has_password(value.data)) {
+			continue; /* otherwise, mask_urls would miss a part of this URL */
+		}
 		if (lacks_start)
-			memset(out->data, '*', overlap_of(secret, text));
-		tail_size = lacks_end ? overlap_of(text, secret) : 0;
+			memset(out->data, '*', overlap_of(value, text));
+		tail_size = lacks_end ? overlap_of(text, value) : 0;
 		memset(out->data + text.len - tail_size, '*', tail_size);
 	}
+	if (is_log)
+		mask_urls(out);
 	return !span_equal(buf_span(out), text);
 }

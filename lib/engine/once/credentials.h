@@ -7,20 +7,28 @@
 
 #include "process/output_relay.h"
 
-enum credential_kind {
+enum credential_kind : uint8_t {
 	CREDENTIAL_NONE,
-	CREDENTIAL_SECRET,
-	CREDENTIAL_NAME /* it selects a secret, as SECRET_NAME does */
+	CREDENTIAL_SECRET, /* masked in all output, and not compared */
+	CREDENTIAL_LOOKALIKE /* compared, although the name contains such a word, as MAX_TOKENS does */
 };
 
 /* Classify a variable by its name, in upper or lower case. */
 enum credential_kind credential_kind_of(struct span name);
 
+/* A log is never replayed as data, so more is masked in it. */
+enum capture_kind : uint8_t {
+	CAPTURE_DATA,
+	CAPTURE_LOG,
+	CAPTURE_GROWING_LOG
+};
+
 /*
  * Replace the contents of out with the captured output, in which asterisks stand for the value of
- * each exported credential. A part of a value is masked too where the capture is truncated, or at
- * its end if is_growing is set. Return whether anything was masked. out must be large enough.
+ * each exported credential. A part of a value is masked too where the capture is truncated, or is
+ * still growing. Return whether anything was masked. out must be large enough.
  */
-bool credentials_mask(const struct output_capture *capture, bool is_growing, struct buf *out);
+bool credentials_mask(const struct output_capture *capture, enum capture_kind kind,
+		      struct buf *out);
 
 #endif

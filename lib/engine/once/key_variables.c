@@ -11,8 +11,8 @@
  * Two kinds of entry are optional, because older records lack them. They are compared only if they
  * exist:
  *
- * - A variable such as SECRET_NAME, which has an entry even if it is unset.
- * - The file that the command has read as its standard input, under the name "<".
+ * - A variable such as SECRET_NAME or MAX_TOKENS, which has an entry even if it is unset.
+ * - The file on standard input, under the name "<".
  */
 #include "engine/once/key_variables.h"
 
@@ -75,7 +75,7 @@ static bool is_set(struct span variable)
 
 static bool is_optional(struct span variable)
 {
-	return credential_kind_of(command_variable_name(variable)) == CREDENTIAL_NAME;
+	return credential_kind_of(command_variable_name(variable)) == CREDENTIAL_LOOKALIKE;
 }
 
 static bool matches(const struct once_run *run, struct span variable, struct stored_variable stored)
@@ -200,7 +200,7 @@ void key_variables_upgrade(struct once_run *run, uint64_t print, struct span var
 
 /*
  * Describe standard input like a variable, by its size and a hash of its start. Return false if it
- * is not a regular file that can be read.
+ * is not a regular file at offset 0 that can be read.
  */
 static bool describe_input(char text[static INPUT_TEXT_BYTES])
 {
@@ -210,7 +210,8 @@ static bool describe_input(char text[static INPUT_TEXT_BYTES])
 	char *piece;
 	int64_t n;
 
-	if (fd_stat(STDIN_FILENO, &st) < 0 || !S_ISREG(st.st_mode))
+	if (fd_stat(STDIN_FILENO, &st) < 0 || !S_ISREG(st.st_mode) ||
+	    lseek(STDIN_FILENO, 0, SEEK_CUR) != 0)
 		return false;
 	hash = xxh_new(XXH_3);
 	piece = mem_alloc(PIECE_BYTES);

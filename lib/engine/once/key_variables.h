@@ -35,12 +35,12 @@ void key_variables_add_attempt(struct once_run *run, struct span variables);
  */
 void key_variables_upgrade(struct once_run *run, uint64_t print, struct span variables);
 
-/* Record the regular file on standard input, which an attempt has read, like a variable. */
+/* Record a regular file on standard input like a variable, if its offset is 0. */
 void key_variables_add_input(struct once_run *run);
 
 /*
  * Like key_variables_agree, for that file. Any input agrees if none is recorded, and so does one
- * that is not a regular file.
+ * that is not such a file.
  */
 bool key_variables_agree_on_input(const struct once_run *run, struct variable_conflict *out);
 

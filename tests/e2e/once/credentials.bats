@@ -43,8 +43,45 @@ is_stored()
 	assert_stderr_has 'contains a credential'
 	run_tool once r -- printenv db_password
 	assert_status 74
-	assert_output_is '************'
-	once r -- printenv db_password >&2
+	assert_output_is ''
+	run -74 sh -c 'once -q r -- printenv db_password >>file.env'
+	[ ! -s file.env ]
+	run -0 once -q r -- printenv db_password
+	assert_output_has '************'
+	assert_output_has 'the stored output is masked'
+}
+
+@test "credentials: a word of the name must end like a secret, or the variable is compared" {
+	local name
+
+	for name in PGPASSWORD db_pass DB_PASSWD KEY_PASSPHRASE TOKEN2 MYSQL_PWD SECRET_KEY; do
+		env "$name=first-value" once "$name" -c "echo \$$name" >&2
+		env "$name=other-value" once "$name" -c "echo \$$name" >&2
+	done
+	run ! is_stored first-value
+	for name in MAX_TOKENS PASSENGER SECRET_PATH TOKEN_FILE secret_dir API_KEY AUTH; do
+		env "$name=10000000" once "$name" -c "echo \$$name"
+		assert_equal "$(env "$name=10000000" once "$name" -c "echo \$$name")" 10000000
+		run -122 env "$name=20000000" once "$name" -c "echo \$$name"
+	done
+}
+
+@test "credentials: logs also lose keys, and the passwords in URLs" {
+	export API_KEY=hidden-01 AWS_ACCESS_KEY_2=hidden-02 SSH_PRIVATE_KEY=hidden-03 \
+		BASIC_AUTH=hidden-04 SECRETKEY=hidden-05 GIT_AUTHOR=visible-1 \
+		DATABASE_URL=postgres://app:hidden-06@db/shop
+	export TRACE='set -x; : $API_KEY $AWS_ACCESS_KEY_2 $SSH_PRIVATE_KEY $BASIC_AUTH $SECRETKEY
+		: $GIT_AUTHOR $DATABASE_URL redis://:hid/den@cache; set +x
+		printf "\0{\"https://a.example\":\"me@b\"} amqp://u:hidden@q" >&2'
+	once key -c "$TRACE"
+	once each batch -c "$TRACE" <<<item
+	once r -- once step a -c "$TRACE"
+	once --max-out 15 cut -c 'echo "$DATABASE_URL" >&2'
+	run ! is_stored hid
+	run ! is_stored den
+	once show key 2>log
+	grep -aF '+ : visible-1 postgres://app:***@db/shop redis://:***@cache' log
+	assert_equal "$(tail -n 1 log | tr '\0' 0)" '0{"https://a.example":"me@b"} amqp://u:***@q'
 }
 
 @test "credentials: nested values, and the parts that truncation leaves, are masked too" {

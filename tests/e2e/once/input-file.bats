@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# A key is bound to the file that its command has read as standard input.
+# A key is bound to the file on its standard input.
 # shellcheck disable=SC2016,SC2154 # commands expand their own variables; run sets others
 
 load ../../lib/common
@@ -26,11 +26,26 @@ setup()
 	done
 }
 
-@test "input file: a command that opens it again as /dev/stdin has read it" {
-	once k -- cat /dev/stdin <a.sql
-	run -122 once k -- cat /dev/stdin <b.sql
-	once text -c 'cat </dev/fd/0' <a.sql
-	run -122 once text -c 'cat </dev/fd/0' <b.sql
+@test "input file: it counts as it was before the command, however that reads it" {
+	echo 'cat /dev/stdin' >load
+	once script -- sh load <a.sql
+	run -122 once script -- sh load <b.sql
+	: >empty
+	once empty -- cat <empty
+	run -122 once empty -- cat <a.sql
+	once unread -- true <a.sql
+	run -122 once unread -- true <b.sql
+	assert_output_has '</dev/null'
+	once unread -- true </dev/null
+	# shellcheck disable=SC2094 # a row arrives during the run
+	once grown -c 'cat; echo late >>a.sql' <a.sql
+	run -122 once grown -c 'cat; echo late >>a.sql' <a.sql
+}
+
+@test "input file: it is bound although once is killed" {
+	run -137 once --crash-at running k -- cat <a.sql
+	wait_until 60 sh -c 'once status k | grep -w crashed'
+	run -122 once --on-crash rerun k -- cat <b.sql
 }
 
 @test "input file: the size counts beyond the bytes that are hashed" {
@@ -55,11 +70,10 @@ setup()
 	run -122 once "${job[@]}" <b.sql
 }
 
-@test "input file: unread files, pipes, lists, slots and runbooks are not compared" {
+@test "input file: pipes, lists, slots and runbooks are not compared" {
 	local file
 
 	for file in a.sql b.sql; do
-		once unread -- true <"$file"
 		once pipe -- cat < <(cat "$file")
 		once --slot 366d slot -- cat <"$file"
 		once runbook -- sh -c 'cat; once step a -- true' <"$file"

@@ -9,9 +9,10 @@ load ../../lib/runbook
 	local job=(r -c 'echo out; seq 100000; echo error >&2')
 
 	for _ in first second; do
-		run_tool once -Q "${job[@]}"
-		assert_status 0
+		run -0 once -Q "${job[@]}"
 		assert_output_is ''
+		run_tool sh -c '"$@" >/dev/null' - once -Q null "${job[@]:1}"
+		assert_status 0
 		assert_stderr_is ''
 	done
 	run_tool once show r
@@ -19,10 +20,9 @@ load ../../lib/runbook
 }
 
 @test "--silent: a failure or a crash prints the output of all attempts, and keeps its status" {
-	run_tool once -Q --retries 1 --retry-delay 0 r -c 'echo "out $ONCE_ATTEMPT"; echo error >&2
-		exit 3' </dev/null
+	run_tool sh -c '"$@" >/dev/null' - once -Q --retries 1 --retry-delay 0 r -c '
+		echo "out $ONCE_ATTEMPT"; echo error >&2; exit 3' </dev/null
 	assert_status 3
-	assert_output_is ''
 	assert_equal "$(grep -c '^out [12]$\|^error$' <<<"$stderr")" 4
 	run -120 once -Q crash -c 'echo last words; kill -KILL $$'
 	assert_output_has 'last words'
@@ -30,6 +30,27 @@ load ../../lib/runbook
 		run -3 once -Q --keep 3 final -c 'echo declined; exit 3'
 		assert_output_has declined
 	done
+}
+
+@test "--silent: a file or pipe gets the output and its replay, but standard error stays silent" {
+	local job=(-c 'echo "dump $ONCE_ATTEMPT"; echo note >&2; ((ONCE_ATTEMPT == $1))')
+
+	for _ in first second; do
+		once -Q file "${job[@]}" 1 >dump 2>errors
+		assert_file_is dump 'dump 1'
+		once -Q appended "${job[@]}" 1 >>dumps 2>>errors
+		assert_equal "$(once -Q pipe "${job[@]}" 1 2>>errors)" 'dump 1'
+		[ ! -s errors ]
+	done
+	assert_file_is dumps $'dump 1\ndump 1'
+	assert_equal "$(once -Q --retries 1 --retry-delay 0 late "${job[@]}" 2 </dev/null)" 'dump 2'
+	run_tool once -Q failure "${job[@]}" 9
+	assert_status 1
+	assert_output_is 'dump 1'
+	assert_stderr_is note
+	once -Q --max-out 2 cut "${job[@]}" 1 >dump
+	run_tool once -Q --max-out 2 cut "${job[@]}" 1
+	assert_status 74
 }
 
 @test "--silent: a failure is reported although TMPDIR is full" {
@@ -47,11 +68,11 @@ load ../../lib/runbook
 @test "--silent: a runbook prints its log only if it stops, and before the hint" {
 	runbook <<<'echo start; once step a -- echo built; once step b -- act b'
 	touch b.fail
-	call 1 -Q
-	[[ $stderr == start$'\n'built$'\n'FAILED\ b*stopped\ at\ b*hint:* ]] || show_run | fail
+	run -1 once -Q r -- ./runbook
+	[[ $output == start$'\n'built$'\n'FAILED\ b*stopped\ at\ b*hint:* ]] || show_run | fail
 	rm b.fail
-	call 0 -Q
-	assert_equal "$output$stderr" ''
+	run -0 once -Q r -- ./runbook
+	assert_output_is ''
 }
 
 @test "slots: status and show use the newest slot, but --exit-code and forget do not" {
