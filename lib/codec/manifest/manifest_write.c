@@ -101,6 +101,49 @@ static void add_tagged(struct out *out, const struct manifest_line *l, bool is_e
 	add_digits(out, l);
 }
 
+static void add_name_first(struct out *out, const struct manifest_line *l, bool is_escaped,
+			   struct span prefix)
+{
+	out_add(out, prefix);
+	add_name(out, l->name, is_escaped);
+	out_char(out, ' ');
+	add_digits(out, l);
+}
+
+/* "NAME HEX" can be mistaken for other formats, so write a record and read it back. */
+static bool name_first_reads_back(struct span prefix, struct span name, bool is_zero)
+{
+	const struct manifest_line line = { .name = name, .digest = SPAN_LITERAL("\0\0\0\0") };
+	const bool is_escaped = !is_zero && needs_escape(name, MANIFEST_NAME_FIRST);
+	struct manifest_reader reader = { .is_zero = is_zero };
+	struct buf names = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct manifest_entry entry;
+	const char *why;
+	struct out out;
+	bool is_same;
+
+	out_open(&out, -1); /* in memory */
+	if (is_escaped)
+		out_char(&out, '\\');
+	add_name_first(&out, &line, is_escaped, prefix);
+	is_same = manifest_read(&reader, out_drain(&out), &names, &entry, &why) == MANIFEST_ENTRY &&
+		  span_starts(entry.name, prefix) &&
+		  span_equal(span_from(entry.name, prefix.len), name);
+	buf_release(&names);
+	out_release(&out);
+	return is_same;
+}
+
+/* Return "./" for a name that would pass for a comment or a checksum, as "20240101 a.jpg" does. */
+static struct span name_first_prefix(struct span name, bool is_zero)
+{
+	const struct span none = SPAN_LITERAL("");
+
+	if (span_starts(name, SPAN_LITERAL("/")) || name_first_reads_back(none, name, is_zero))
+		return none;
+	return SPAN_LITERAL("./");
+}
+
 /* Write the line in the given style. A leading backslash announces an escaped name. */
 void manifest_write_line(struct out *out, enum manifest_style style, bool is_zero,
 			 const struct manifest_line *l)
@@ -129,9 +172,7 @@ void manifest_write_line(struct out *out, enum manifest_style style, bool is_zer
 		add_tagged(out, l, is_escaped, style == MANIFEST_OPENSSL);
 		break;
 	case MANIFEST_NAME_FIRST:
-		add_name(out, l->name, is_escaped);
-		out_char(out, ' ');
-		add_digits(out, l);
+		add_name_first(out, l, is_escaped, name_first_prefix(l->name, is_zero));
 		break;
 	case MANIFEST_ALONE:
 		add_digits(out, l);
@@ -163,15 +204,6 @@ void manifest_write_line(struct out *out, enum manifest_style style, bool is_zer
 
 bool manifest_can_name(enum manifest_style style, bool is_zero, struct span name)
 {
-	const struct manifest_line line = { .name = name, .digest = SPAN_LITERAL("\0\0\0\0") };
-	struct manifest_reader reader = { .is_zero = is_zero };
-	struct buf names = BUF_INIT(LIMIT_RECORD_BYTES);
-	struct manifest_entry entry;
-	const char *why;
-	struct out out;
-	struct span text, record;
-	bool is_same;
-
 	/* These styles have no escapes, so only a NUL-terminated record can hold a line end. */
 	if (style == MANIFEST_HASHDEEP || style == MANIFEST_CKSUM)
 		return is_zero || !has_line_end(name);
@@ -179,16 +211,7 @@ bool manifest_can_name(enum manifest_style style, bool is_zero, struct span name
 		return false; /* it has no name at all */
 	if (style != MANIFEST_NAME_FIRST)
 		return true;
-	/* "NAME HEX" can be mistaken for other formats, so write a record and read it back. */
-	out_open(&out, -1); /* in memory */
-	manifest_write_line(&out, style, is_zero, &line);
-	text = out_drain(&out);
-	record = span_of(text.data, text.len - 1); /* without its terminator */
-	is_same = manifest_read(&reader, record, &names, &entry, &why) == MANIFEST_ENTRY &&
-		  span_equal(entry.name, name);
-	buf_release(&names);
-	out_release(&out);
-	return is_same;
+	return name_first_reads_back(name_first_prefix(name, is_zero), name, is_zero);
 }
 
 bool manifest_allows_symlinks(enum manifest_style style)

@@ -436,3 +436,30 @@ ckcheck: SM3SUMS: 1 file: 1 UNKNOWN"
 	run ! ckcheck check -r .
 	assert_output_has SHA256SUMS.ASC
 }
+
+@test "ckcheck: an SFV file can list names that start like a comment or a checksum" {
+	touch '20240101 party.jpg' '#1 hit.mp3' '01 intro.mp3'
+	ckcheck sum --format sfv -- *.jpg *.mp3 >"$BATS_TEST_TMPDIR/list"
+	mv "$BATS_TEST_TMPDIR/list" SUMS
+	assert_equal "$(grep -c '^01 intro' SUMS)" 1
+	assert_equal "$(ckcheck audit SUMS | grep -c ^OK)" 3
+	! command -v cksfv >/dev/null || cksfv -q -f SUMS
+	touch '20240102 b.jpg'
+	run -0 ckcheck update SUMS .
+	assert_output_has $'NEW\t20240102 b.jpg'
+	run -0 ckcheck update -q SUMS .
+	assert_output_is ''
+	assert_equal "$(ckcheck check SUMS | grep -c ^OK)" 4
+}
+
+@test "ckcheck audit: a listed name may have doubled slashes and dots" {
+	mkdir -p d/e
+	touch d/a d/e/b
+	sha256sum d//a d/./e//b >SUMS
+	for directory in d d// ./d/. "$PWD/d"; do
+		ckcheck audit SUMS "$directory"
+	done
+	touch d/new
+	run -1 --separate-stderr ckcheck audit -q SUMS d
+	assert_output_is $'NEW\td/new'
+}

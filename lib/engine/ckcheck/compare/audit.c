@@ -10,7 +10,6 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/path.h"
 #include "base/shell_quote.h"
 #include "collections/map.h"
 #include "engine/ckcheck/check/verify.h"
@@ -35,6 +34,7 @@ struct tree_audit {
 	struct out *out;
 	struct sidecars sidecars;
 	struct map listed; /* known names -> index into missing + 1, or 0 if not missing */
+	struct buf key; /* scratch space for key_of */
 	struct path_aliases directory; /* the directory being walked */
 	struct move_detect moves; /* digests of missing files -> index into missing */
 	struct missing_file *missing;
@@ -49,6 +49,23 @@ struct tree_audit {
 	enum exit_code code;
 };
 
+/* Return a name without empty and "." components, as in "dir//./x". It lasts until the next call. */
+static struct span key_of(struct tree_audit *a, struct span name)
+{
+	struct span part;
+
+	buf_reset(&a->key);
+	if (span_starts(name, SPAN_LITERAL("/")))
+		buf_add_char(&a->key, '/');
+	while (span_cut(&name, '/', &part)) {
+		if (part.len == 0 || span_equal(part, SPAN_LITERAL(".")))
+			continue;
+		buf_add(&a->key, part);
+		buf_add_char(&a->key, '/');
+	}
+	return buf_span(&a->key);
+}
+
 /*
  * Note the name of a manifest entry that has been checked. If its file is missing, also remember
  * its digest, and return true to defer its verdict, because the file may have moved.
@@ -57,14 +74,14 @@ static bool on_entry(void *context, const struct hash_job *job)
 {
 	struct tree_audit *audit = context;
 	uint32_t algs = job->algs | job->algs_fallback;
+	const struct span key = key_of(audit, span_str(job->path));
 	uint64_t *missing_number;
 
-	(void)map_add(&audit->listed, path_strip_dot(job->path),
-		      0); /* a name may have several lines */
+	(void)map_add(&audit->listed, key, 0); /* a name may have several lines */
 	if (job->verdict != HASH_MISSING)
 		return false;
 	/* The map holds the file's index in audit->missing plus 1, or 0 if it has none yet. */
-	missing_number = map_find(&audit->listed, path_strip_dot(job->path));
+	missing_number = map_find(&audit->listed, key);
 	if (*missing_number == 0) {
 		audit->missing = mem_room(audit->missing, audit->missing_count, &audit->missing_cap,
 					  sizeof(*audit->missing));
@@ -93,14 +110,15 @@ static bool on_file(void *context, const char *path, const struct stat *st)
 
 	/* The manifest may spell the directory's path in any of several ways. */
 	for (size_t i = 0; i < a->directory.count; i++) {
-		if (map_find(&a->listed, path_aliases_name(&a->directory, i, path)) != NULL) {
+		if (map_find(&a->listed, key_of(a, path_aliases_name(&a->directory, i, path))) !=
+		    NULL) {
 			a->has_found_listed = true;
 			return true;
 		}
 	}
 	if (sidecars_has(&a->sidecars, st))
 		return true; /* the manifest, or one of ckcheck's own files */
-	if (!map_add(&a->listed, path_strip_dot(path), 0))
+	if (!map_add(&a->listed, key_of(a, span_str(path)), 0))
 		return true; /* already found, because the directories overlap */
 	a->new_files = mem_room(a->new_files, a->new_count, &a->new_cap, sizeof(*a->new_files));
 	a->new_files[a->new_count++] = mem_copy(path, strlen(path));
@@ -237,6 +255,7 @@ static void release(struct tree_audit *a)
 	mem_free(a->missing);
 	mem_free(a->new_files);
 	map_release(&a->listed);
+	buf_release(&a->key);
 	move_detect_release(&a->moves);
 }
 
@@ -244,7 +263,7 @@ enum exit_code audit_tree(const struct verify_config *config, struct opt_operand
 			  struct out *out)
 {
 	struct verify_config confined = *config;
-	struct tree_audit audit = { .config = &confined, .out = out };
+	struct tree_audit audit = { .config = &confined, .out = out, .key = BUF_INIT(SIZE_MAX) };
 	const struct verify_listener listener = { .entry = on_entry, .context = &audit };
 	const struct opt_operands manifest = { .items = operands.items, .count = 1 };
 	const struct opt_operands directories = { .items = operands.items + 1,

@@ -106,6 +106,9 @@ static void expect_round_trip(enum manifest_style style, bool is_zero, enum dige
 	for (int time = 0; time < 2; time++) {
 		if (manifest_read(&reader, record, &names, &entry, &why) != MANIFEST_ENTRY)
 			print_message("# \"%.*s\": %s\n", (int)record.len, record.data, why);
+		if (style == MANIFEST_NAME_FIRST && entry.name.len == name.len + 2 &&
+		    span_starts(entry.name, SPAN_LITERAL("./")))
+			entry.name = span_from(entry.name, 2);
 		assert_true(unit_same(entry.name, name));
 		assert_true(((entry.algs | entry.algs_fallback) & (uint32_t)1 << id) != 0);
 		assert_int_equal(entry.digest_size, digest_alg(id)->size);
@@ -129,8 +132,9 @@ static void test_manifest_write__odd_names_round_trip_in_every_style(void **stat
 
 static void test_manifest_write__names_allowed_in_sfv_round_trip(void **state)
 {
-	static const char *const refused[] = { "x ", " x", "#x", ";x", "deadbeef", "1 2" };
-	static const char *const held[] = { "x", "a b", "a\nb", "x\r", "\\x", "./ x", "1.iso" };
+	static const char *const refused[] = { "x ", "/x " };
+	static const char *const held[] = { "x",     "a b", "a\nb", "x\r", "\\x",      "./ x",
+					    "1.iso", " x",  "#x",   ";x",  "deadbeef", "1 2" };
 
 	(void)state;
 	for (size_t i = 0; i < ARRAY_COUNT(refused); i++)
