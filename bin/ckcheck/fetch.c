@@ -12,15 +12,21 @@
 
 static enum exit_code run(const void *config, struct opt_operands operands, struct out *out)
 {
-	return fetch_run(config, operands, out);
+	struct fetch_config adjusted = *(const struct fetch_config *)config;
+
+	/* The user has named both the file and its contents, so other contents are outdated. */
+	if (adjusted.expected != NULL)
+		adjusted.is_repairing = true;
+	return fetch_run(&adjusted, operands, out);
 }
 
 static struct fetch_config fetch_config = { .check = { .alg = -1, .jobs = 4 } };
 
 static const struct opt fetch_options[] = {
-	OPT_TEXT("expect", 0, fetch_config, expected, "DIGEST",
-		 "download one file with this checksum, or with the one listed at this URL",
-		 .conflicts = "hmac only basename"),
+	OPT_TEXT(
+		"expect", 0, fetch_config, expected, "DIGEST",
+		"download one file with this checksum, or with the one that this URL or file lists",
+		.conflicts = "hmac only basename"),
 	OPT_TEXT("output", 'o', fetch_config, output, "FILE",
 		 "with --expect, the file to create (default: the name in the URL)",
 		 .hint = OPT_HINT_FILE, .conflicts = "directory"),

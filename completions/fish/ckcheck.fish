@@ -96,7 +96,7 @@ complete -c ckcheck -n '__ckcheck_types check -ge 0' -l tls-crl -r -F -d 'certif
 complete -c ckcheck -n '__ckcheck_types check -ge 0' -l help -d 'show this help'
 complete -c ckcheck -n '__ckcheck_types check -ge 0' -l version -d 'show the version'
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0 "*" --expect --output -o --directory -C --hmac --only --jobs -j --max-size --header-file --tls-ca --tls-cert --tls-key --tls-crl' -F
-complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l expect -x -d 'download one file with this checksum, or with the one listed at this URL'
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l expect -x -d 'download one file with this checksum, or with the one that this URL or file lists'
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -s o -l output -r -F -d 'with --expect, the file to create (default: the name in the URL)'
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -s C -l directory -x -a '(__fish_complete_directories)' -d 'resolve file names relative to DIR'
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l hmac -r -F -d 'require the manifest to have a valid HMAC for this key'

@@ -18,16 +18,20 @@ sum=2c8b08da5ce60398e1f19af0e5dccc744df274b826abe585eaba68c525434806 # of src/a
 		'/404/my%20name?x=/y /corrupt/a /away/a?k=1 /good/a'
 }
 
-@test "ckcheck fetch --expect: a matching file needs no request, and an upgrade needs --repair" {
+@test "ckcheck fetch --expect: a matching file needs no request, and another version is replaced" {
 	serve
 	cp src/a dst/.tool
 	run -0 ckcheck fetch --expect "$sum" -o dst/.tool "$url/good/a"
 	assert_output_is $'OK\t.tool'
 	new=$(sha256sum <src/sub/b | cut -c -64)
-	run -1 ckcheck fetch --expect "$new" -o dst/.tool "$url/good/sub/b"
-	assert_output_has --repair
 	[ ! -s requests ]
-	run -0 ckcheck fetch --expect "$new" -o "$PWD/dst/.tool" --repair "$url/good/sub/b"
+	run -1 ckcheck fetch --expect "$new" -o dst/.tool "$url/corrupt/sub/b"
+	cmp src/a dst/.tool
+	chmod 755 dst/.tool
+	run -0 ckcheck fetch --expect "$new" -o "$PWD/dst/.tool" "$url/good/sub/b"
+	assert_output_has $'REPAIRED\t.tool'
+	[ -x dst/.tool ]
+	cmp src/a dst/.holdfast-replaced/*/.tool
 	cmp src/sub/b dst/.tool
 }
 
@@ -150,11 +154,11 @@ sum=2c8b08da5ce60398e1f19af0e5dccc744df274b826abe585eaba68c525434806 # of src/a
 	assert_files b
 }
 
-@test "ckcheck fetch --expect: a lone digest applies to the file, whatever the list's name" {
+@test "ckcheck fetch --expect: a list's only entry applies, whatever its name" {
 	serve
 	cp src/a 'src/a+1'
 	for list in a%2B1.sha256 a+1.sha256.txt tool.sha256 sha256; do
-		for text in "$sum" "$sum  -"; do
+		for text in "$sum" "$sum  -" "$sum  build/x" "SHA2-256(stdin)= $sum"; do
 			echo "$text" >"src/${list/\%2B/+}"
 			fetch 0 --expect "$url/good/$list" "$url/good/a%2B1"
 			cmp src/a dst/a+1
@@ -183,11 +187,12 @@ sum=2c8b08da5ce60398e1f19af0e5dccc744df274b826abe585eaba68c525434806 # of src/a
 
 @test "ckcheck fetch --expect: nothing is downloaded without a usable published checksum" {
 	serve
-	(cd src && sha256sum sub/b) >src/OTHER
+	printf "$sum  %s\n" x y >src/OTHER
 	(cd src && ckcheck sum -a crc32c --tag a) >src/WEAK
 	fetch 66 --expect "$url/404/SUMS" "$url/good/a"
 	fetch 66 --expect "$url/good/OTHER" "$url/good/a"
 	assert_stderr_has 'no entry for a'
+	assert_stderr_has 'it lists: x, y'
 	fetch 65 --expect "$url/good/WEAK" "$url/good/a"
 	fetch 64 --expect ftp://127.0.0.1/SUMS "$url/good/a"
 	(umask 077 && echo 'Authorization: Bearer x' >headers)
@@ -202,4 +207,19 @@ sum=2c8b08da5ce60398e1f19af0e5dccc744df274b826abe585eaba68c525434806 # of src/a
 	(cd src && sha256sum --tag a && sha512sum --tag sub/b | sed s,sub/b,a,) >src/SUMS
 	fetch 1 --expect "$url/good/SUMS" "$url/good/a"
 	assert_files
+}
+
+@test "ckcheck fetch --expect: a longer list may be local, and have Windows paths or the name of -o" {
+	serve
+	cp src/a src/download
+	printf '%s  %s\r\n' "$sum" 'C:\dist\a' "$sum" tool "${sum/2/3}" b >SUMS
+	fetch 0 --expect SUMS "$url/good/a"
+	ckcheck fetch --expect <(cat SUMS) -o dst/tool "$url/good/download"
+	cmp src/a dst/tool
+	# The URL's name comes first.
+	ckcheck fetch --expect SUMS -o dst/b "$url/good/a"
+	cmp src/a dst/b
+	# A file cannot stand in for a digest.
+	cp SUMS "${sum/2/3}"
+	run -1 ckcheck fetch --expect "${sum/2/3}" -o dst/c "$url/good/a"
 }

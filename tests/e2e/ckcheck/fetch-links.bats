@@ -80,3 +80,16 @@ publish_tree()
 	rm dst/d
 	fetch 0 S src
 }
+
+@test "ckcheck fetch --repair: no link is replaced while a file has failed" {
+	ln -s sub/b src/current
+	publish_tree
+	ln -s a dst/current
+	mv src/sub/b b
+	fetch 1 -q --repair S src
+	assert_output_is $'MISSING\tsub/b\nFAILED\tcurrent'
+	assert_equal "$(readlink dst/current)" a
+	mv b src/sub/b
+	fetch 0 --repair S src
+	assert_equal "$(readlink dst/current)" sub/b
+}

@@ -124,7 +124,7 @@ static enum exit_code choose_name(const char *output, const char *url, struct bu
 	return EXIT_YES;
 }
 
-/* Look up the digests of the file at `url` in the manifest at the URL of --expect. */
+/* Look up the digests of the file at `url` in the manifest of --expect. */
 static enum exit_code look_up_digests(struct manifest_lookup lookup, const char *url,
 				      struct expected_digests *expected)
 {
@@ -136,9 +136,8 @@ static enum exit_code look_up_digests(struct manifest_lookup lookup, const char 
 	lookup.path = path.data;
 	lookup.name = path_name(path.data);
 	if (lookup.name[0] == '\0')
-		code = refuse("the URL does not end in a name to look up", "use --expect DIGEST");
-	else
-		code = manifest_lookup_run(&lookup, expected);
+		lookup.name = lookup.other_name;
+	code = manifest_lookup_run(&lookup, expected);
 	buf_release(&path);
 	return code;
 }
@@ -153,11 +152,13 @@ static enum exit_code plan_single_file(const struct fetch_config *config, const 
 	const struct manifest_lookup lookup = { .manifest = config->expected,
 						.label = label,
 						.tls = tls,
-						.accepts_lone_digest = true,
+						.other_name = name.data,
+						.accepts_lone_entry = true,
 						.alg = -1 };
-	enum exit_code code = download_is_url(config->expected)
-				      ? look_up_digests(lookup, url, &expected)
-				      : expected_parse(config->expected, lookup.alg, &expected);
+	enum exit_code code =
+		download_is_url(config->expected) || expected_names_file(config->expected)
+			? look_up_digests(lookup, url, &expected)
+			: expected_parse(config->expected, lookup.alg, &expected);
 
 	if (code == EXIT_YES)
 		code = plan_expect(plan, name, &expected);

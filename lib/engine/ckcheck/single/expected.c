@@ -10,6 +10,7 @@
 
 #include "codec/manifest/manifest_digest.h"
 #include "net/http/download.h"
+#include "engine/ckcheck/scan/subtree.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -161,4 +162,12 @@ bool expected_is_digest(const char *text)
 	/* Without a prefix, require at least 16 bytes, in hexadecimal or in padded Base64. */
 	return manifest_digest_parse(word, &e) && e.digest_size >= 16 &&
 	       (e.encoding == MANIFEST_HEX || strchr(text, '=') != NULL);
+}
+
+bool expected_names_file(const char *text)
+{
+	struct manifest_entry e;
+	const bool is_bare_digest = manifest_digest_parse(span_str(text), &e) && e.algs != 0;
+
+	return !is_bare_digest && !expected_is_digest(text) && subtree_has(&subtree_anywhere, text);
 }

@@ -38,4 +38,7 @@ bool expected_refuse_url(const char *text);
 /* Return whether an argument is more likely to be a digest than a mistyped file name. */
 bool expected_is_digest(const char *text);
 
+/* Return whether an argument names a file. A digest never does, whatever files exist. */
+bool expected_names_file(const char *text);
+
 #endif

@@ -6,6 +6,7 @@
 #include <errno.h>
 
 #include "base/buf.h"
+#include "base/mem.h"
 #include "base/path.h"
 #include "engine/ckcheck/check/verify.h"
 #include "engine/ckcheck/manifest/entry_name.h"
@@ -13,6 +14,7 @@
 #include "engine/ckcheck/manifest/manifest_file.h"
 #include "engine/ckcheck/manifest/verify_count.h"
 #include "engine/ckcheck/recovery/identity.h"
+#include "engine/ckcheck/scan/failure_sample.h"
 #include "engine/ckcheck/scan/name_fold.h"
 #include "engine/ckcheck/scan/unicode_names.h"
 #include "os/log.h"
@@ -22,6 +24,7 @@
 /* How well a manifest name matches the name to look up, from worst to best. */
 enum name_match {
 	MATCH_NONE,
+	MATCH_OTHER_NAME, /* it is other_name, or ends with it */
 	MATCH_FOLDED, /* in any spelling of name_fold.h, as a whole or at the end */
 	MATCH_EQUIVALENT_END, /* "equivalent" names differ in Unicode normalization */
 	MATCH_END,
@@ -35,7 +38,7 @@ struct manifest_search {
 	struct manifest_reader reader;
 	struct buf names;
 	struct span name; /* the name to look up */
-	struct span path; /* see struct manifest_lookup; empty if there is none */
+	struct span path, other_name; /* see struct manifest_lookup; empty if there is none */
 	struct expected_digests *out;
 	struct buf decoded; /* scratch space for a decoded BagIt name */
 	bool is_bagit;
@@ -45,19 +48,23 @@ struct manifest_search {
 	struct buf normal_name, normal_entry; /* scratch space for match_name */
 	bool has_mac;
 	uint64_t line_count; /* apart from comments */
-	bool has_nameless; /* an entry has only a digest, or the name of standard input */
-	struct manifest_entry nameless; /* that entry */
+	struct failure_sample listed; /* the names of the entries, for a message */
+	struct manifest_entry last; /* the last entry, if there is one; its name is invalid */
 	uint64_t junk_count; /* as in struct manifest_file_handler */
 	struct err malformed; /* about the first such line, which may have been the wanted one */
 	struct err unsupported; /* why an entry of `found` was skipped; empty if none was */
 	bool has_cryptographic_hash; /* among the entries in `out` */
 };
 
-/* Return whether `name` ends with a slash and `end`. */
+/* Return whether `name` ends with a slash, or the backslash of Windows, and `end`. */
 static bool ends_with_name(struct span name, struct span end)
 {
-	return name.len > end.len && span_ends(name, end) &&
-	       name.data[name.len - end.len - 1] == '/';
+	char separator;
+
+	if (name.len <= end.len || !span_ends(name, end))
+		return false;
+	separator = name.data[name.len - end.len - 1];
+	return separator == '/' || separator == '\\';
 }
 
 /*
@@ -83,8 +90,12 @@ static enum name_match match_name(struct manifest_search *s, struct span name)
 		return MATCH_EQUIVALENT_END;
 	wanted = name_fold(s->name, &s->normal_name);
 	normal = name_fold(name, &s->normal_entry);
-	return span_equal(normal, wanted) || ends_with_name(normal, wanted) ? MATCH_FOLDED
-									    : MATCH_NONE;
+	if (span_equal(normal, wanted) || ends_with_name(normal, wanted))
+		return MATCH_FOLDED;
+	if (s->other_name.len > 0 &&
+	    (span_equal(name, s->other_name) || ends_with_name(name, s->other_name)))
+		return MATCH_OTHER_NAME;
+	return MATCH_NONE;
 }
 
 /*
@@ -126,10 +137,13 @@ static void compare_name(struct manifest_search *search, const struct manifest_e
 		search->out->lines[search->out->count - 1] = *entry;
 }
 
-static bool is_nameless(const struct manifest_search *s, const struct manifest_entry *entry)
+static void note_entry(struct manifest_search *s, const struct manifest_entry *entry)
 {
-	return entry->name.data == s->reader.subject.data ||
-	       span_equal(entry->name, SPAN_LITERAL("-"));
+	char *name = mem_copy(entry->name.data, entry->name.len);
+
+	failure_sample_add(&s->listed, name);
+	mem_free(name);
+	s->last = *entry;
 }
 
 static bool on_record(void *context, struct span record, uint64_t number)
@@ -147,10 +161,8 @@ static bool on_record(void *context, struct span record, uint64_t number)
 		s->junk_count = 0;
 	if (kind != MANIFEST_NOTHING)
 		s->line_count++;
-	if (kind == MANIFEST_ENTRY && is_nameless(s, &entry)) {
-		s->has_nameless = true;
-		s->nameless = entry;
-	}
+	if (kind == MANIFEST_ENTRY)
+		note_entry(s, &entry);
 	if (kind == MANIFEST_ENTRY)
 		compare_name(s, &entry, NULL);
 	else if (entry.is_unsupported)
@@ -193,21 +205,31 @@ static enum exit_code search_manifest(struct manifest_search *s, const struct ma
 	return code;
 }
 
-/* Like search_manifest, but also apply config->accepts_lone_digest. */
+/* Like search_manifest, but also apply config->accepts_lone_entry. */
 static enum exit_code find_entries(struct manifest_search *s, const struct manifest_lookup *config)
 {
 	enum exit_code code;
 
 	/* Without a subject, the parser would take a digest alone for a malformed line. */
-	if (config->accepts_lone_digest && s->reader.subject.len == 0)
+	if (config->accepts_lone_entry && s->reader.subject.len == 0)
 		s->reader.subject = SPAN_LITERAL("-");
 	code = search_manifest(s, config);
-	if (config->accepts_lone_digest && s->found.size == 0 && s->has_nameless &&
-	    s->line_count == 1) {
-		s->nameless.name = s->name;
-		compare_name(s, &s->nameless, NULL);
+	if (config->accepts_lone_entry && s->found.size == 0 && s->line_count == 1 &&
+	    s->listed.count == 1) {
+		s->last.name = s->name;
+		compare_name(s, &s->last, NULL);
 	}
 	return code;
+}
+
+static enum exit_code report_no_entry(const struct manifest_search *s, const char *name)
+{
+	const bool has_hint = s->malformed.text[0] != '\0' || s->listed.count == 0;
+
+	log_error_hint(LOG_TEXT("%s: no entry for %s", s->manifest, name), "%s",
+		       has_hint ? s->malformed.text
+				: LOG_TEXT("it lists%s", failure_sample_text(&s->listed)));
+	return EXIT_NO_INPUT;
 }
 
 enum exit_code manifest_lookup_run(const struct manifest_lookup *config,
@@ -215,18 +237,20 @@ enum exit_code manifest_lookup_run(const struct manifest_lookup *config,
 {
 	const char *label = config->label, *name = config->name;
 	const struct verify_config options = { .alg = config->alg };
-	struct manifest_search search = { .reader = verify_manifest_reader(&options, label),
-					  .manifest = label,
-					  .names = BUF_INIT(LIMIT_RECORD_BYTES),
-					  .found = BUF_INIT(LIMIT_RECORD_BYTES),
-					  .decoded = BUF_INIT(LIMIT_RECORD_BYTES),
-					  .normal_name = BUF_INIT(LIMIT_RECORD_BYTES),
-					  .normal_entry = BUF_INIT(LIMIT_RECORD_BYTES),
-					  .is_bagit = entry_name_is_bagit_manifest(label),
-					  .name = path_strip_dot(name),
-					  .path = span_str(config->path != NULL ? config->path
-										: ""),
-					  .out = out };
+	struct manifest_search search = {
+		.reader = verify_manifest_reader(&options, label),
+		.manifest = label,
+		.names = BUF_INIT(LIMIT_RECORD_BYTES),
+		.found = BUF_INIT(LIMIT_RECORD_BYTES),
+		.decoded = BUF_INIT(LIMIT_RECORD_BYTES),
+		.normal_name = BUF_INIT(LIMIT_RECORD_BYTES),
+		.normal_entry = BUF_INIT(LIMIT_RECORD_BYTES),
+		.is_bagit = entry_name_is_bagit_manifest(label),
+		.name = path_strip_dot(name),
+		.path = span_str(config->path != NULL ? config->path : ""),
+		.other_name = span_str(config->other_name != NULL ? config->other_name : ""),
+		.out = out
+	};
 	enum exit_code code = find_entries(&search, config);
 	bool is_found = search.found.size > 0;
 
@@ -239,11 +263,8 @@ enum exit_code manifest_lookup_run(const struct manifest_lookup *config,
 		return code;
 	if (search.has_mac && config->hmac == NULL)
 		mac_log_unchecked(label);
-	if (!is_found) {
-		log_error_hint(LOG_TEXT("%s: no entry for %s", label, name), "%s",
-			       search.malformed.text);
-		return EXIT_NO_INPUT;
-	}
+	if (!is_found)
+		return report_no_entry(&search, name);
 	if (search.is_ambiguous) {
 		log_error_hint(LOG_TEXT("%s: more than one file is named %s", label, name), "%s",
 			       config->path == NULL ? "include the directory in the name"

@@ -13,9 +13,10 @@ struct manifest_lookup {
 	const char *label; /* its name in messages; must outlive the result */
 	const char *name; /* of the file */
 	const char *path; /* ends with name, and decides among several directories; or NULL */
+	const char *other_name; /* is used if no entry matches `name`; or NULL */
 	const char *hmac; /* the key file that authenticates the manifest, or NULL */
 	const struct download_tls *tls;
-	bool accepts_lone_digest; /* a single digest without a name always applies */
+	bool accepts_lone_entry; /* a manifest's only entry applies, whatever its name */
 	int alg; /* an enum digest_id, or -1 to detect it */
 };
 
