@@ -6,6 +6,7 @@
 #ifndef PROCESS_HELD_OUTPUT_H
 #define PROCESS_HELD_OUTPUT_H
 
+#include <stddef.h>
 #include <stdint.h>
 
 #define HELD_OUTPUT_FAILURE "cannot buffer the output in TMPDIR (default: /tmp)"
@@ -19,17 +20,28 @@ struct held_output {
 
 /*
  * Return whether standard output is a log: a terminal, /dev/null, or the same file as standard
- * error. Any other output may be read as data.
+ * error, also behind the pipe of `once step`. Any other output may be read as data.
  */
 bool output_is_log(void);
 
-/* Return whether standard output is a file that is open for appending, as after ">>FILE". */
+/* Return whether standard output likewise is a file that is open for appending (">>FILE"). */
 bool output_is_appended(void);
 
 static inline bool held_output_is_log(void)
 {
 	return output_is_log() || output_is_appended();
 }
+
+static constexpr size_t OUTPUT_PIPE_VARIABLE_BYTES = 80;
+
+/*
+ * Format the variable which tells a command that the pipe fd leads to our standard output, and
+ * return true, if that output is a log or is appended to.
+ *
+ * Only a step stores such output as a mere log. `once KEY` may replay it as data, unless its
+ * command has steps. Without is_step, the variable therefore concerns only those steps.
+ */
+bool output_describe_pipe(int fd, bool is_step, char variable[static OUTPUT_PIPE_VARIABLE_BYTES]);
 
 /* Return whether standard output is an empty file that is not for appending, as after ">FILE". */
 bool held_output_is_emptied(void);
