@@ -271,3 +271,15 @@ report_has()
 	[ -e state/events.2 ]
 	assert_equal "$(cut -f 1,3 <<<"$output")" $'db\t1'
 }
+
+@test "hbmon: report gives the same result beside a copy that is named after a date" {
+	mkdir state
+	now=$(date +%s)
+	store "$(event "$((now - 50))000" up 1)" "$(event "$((now - 40))000" down 2)"
+	mv state/events state/events.1
+	store "$(event "$((now - 30))000" up 3)" "$(event "$((now - 20))000" down 4)" \
+		"$(event "$((now - 10))000" up 5)"
+	expected=$(hbmon report --state state | cut -f 1,3)
+	cp state/events state/events.20270105120000
+	assert_equal "$(timeout 60 hbmon report --state state | cut -f 1,3)" "$expected"
+}
