@@ -220,6 +220,33 @@ void redact_urls(char *text)
 	hide_ambiguous(text, "valkey");
 }
 
+bool redact_vformat(char *text, size_t size, const char *format, va_list args)
+{
+	static constexpr char host[] = "@h:1"; /* completes every form of address */
+	const int printed = vsnprintf(text, size, format, args);
+	const bool is_cut = printed >= 0 && (size_t)printed >= size;
+
+	if (printed < 0)
+		text[0] = '\0';
+	if (is_cut)
+		memcpy(text + size - sizeof(host), host, sizeof(host));
+	redact_urls(text);
+	if (is_cut && span_ends(span_str(text), span_str(host)))
+		text[strlen(text) - strlen(host)] = '\0';
+	return !is_cut;
+}
+
+bool redact_format(char *text, size_t size, const char *format, ...)
+{
+	va_list args;
+	bool is_complete;
+
+	va_start(args, format);
+	is_complete = redact_vformat(text, size, format, args);
+	va_end(args);
+	return is_complete;
+}
+
 void redact_remove_passwords(char *text)
 {
 	char *empty;

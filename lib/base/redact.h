@@ -9,6 +9,8 @@
 #ifndef BASE_REDACT_H
 #define BASE_REDACT_H
 
+#include <stdarg.h>
+
 #include "base/buf.h"
 #include "base/limit.h"
 #include "base/span.h"
@@ -22,6 +24,16 @@
  * ambiguous URL is hidden up to its last '@'.
  */
 void redact_urls(char *text);
+
+/*
+ * Format a message into `size` bytes (at least 16), and apply redact_urls. If the message is cut,
+ * which may remove the '@' after a password, its end counts as one. Return whether it is complete.
+ */
+[[gnu::format(printf, 3, 0)]] bool redact_vformat(char *text, size_t size, const char *format,
+						  va_list args);
+
+/* Like redact_vformat, with the arguments in the call. */
+[[gnu::format(printf, 3, 4)]] bool redact_format(char *text, size_t size, const char *format, ...);
 
 /*
  * Return whether the apparent host of an HTTP or Redis URL may be the start of a token, as in

@@ -125,8 +125,7 @@ static void add_field(struct buf *line, bool is_json, const char *key, const cha
 	struct json_write j = json_continue(&field, JSON_STYLE_BYTES);
 	char redacted[LIMIT_LOG_LINE_BYTES];
 
-	(void)snprintf(redacted, sizeof(redacted), "%s", value);
-	redact_urls(redacted);
+	(void)redact_format(redacted, sizeof(redacted), "%s", value);
 	if (is_json)
 		json_key(&j, key);
 	else

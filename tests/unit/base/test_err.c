@@ -125,4 +125,6 @@ static void test_err__a_long_password_is_hidden_before_truncation(void **state)
 	assert_string_equal(err.text, "redis://b:***@h: redis://a:***@h");
 	err_set_hinted(&err, -EIO, ERR_TEXT("redis://c:%02000d@h", 0), "retry");
 	assert_string_equal(err.text, "redis://c:***@h");
+	err_set(&err, -EIO, "redis://d:%09000d@h", 0);
+	assert_string_equal(err.text, "redis://d:***");
 }

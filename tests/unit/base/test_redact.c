@@ -96,3 +96,22 @@ static void test_redact__detects_a_long_password(void **state)
 	(void)snprintf(url, sizeof(url), "postgres://app@db/app?options=%08000d", 0);
 	assert_false(redact_has_password(url));
 }
+
+static void test_redact__no_cut_shows_a_part_of_a_password(void **state)
+{
+	static const char *const addresses[] = { "postgres://u:9876543@db/x", "u:9876543@db:5432",
+						 "https://9876543@host/", "redis://9876543@cache",
+						 "postgres://db/x?password=9876543" };
+	char text[64];
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(addresses) / sizeof(addresses[0]); i++)
+		for (size_t size = 16; size <= sizeof(text); size++) {
+			const bool is_complete =
+				redact_format(text, size, "cannot use %s", addresses[i]);
+
+			assert_true(is_complete == (size > strlen(addresses[i]) + 11));
+			assert_null(strchr(text, '9'));
+			assert_true(span_starts(span_str(text), SPAN_LITERAL("cannot use")));
+		}
+}
