@@ -6,6 +6,8 @@
 #include <endian.h>
 #include <nettle/sha1.h>
 
+#include "codec/hash/nettle_end.h"
+
 #include "base/banned.h"
 
 void sha1(struct span text, uint32_t words[static 5])
@@ -15,7 +17,7 @@ void sha1(struct span text, uint32_t words[static 5])
 	sha1_init(&context);
 	if (text.len > 0)
 		sha1_update(&context, text.len, (const uint8_t *)text.data);
-	sha1_digest(&context, SHA1_DIGEST_SIZE, (uint8_t *)words);
+	NETTLE_END(sha1_digest, &context, SHA1_DIGEST_SIZE, (uint8_t *)words);
 	for (size_t i = 0; i < 5; i++)
 		words[i] = be32toh(words[i]);
 }

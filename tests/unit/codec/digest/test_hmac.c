@@ -65,3 +65,25 @@ static void test_hmac__adding_a_null_span_has_no_effect(void **state)
 	assert_memory_equal(with, without, HMAC_BYTES);
 	hmac_free(h);
 }
+
+static void test_hmac__a_prepared_key_of_any_length_gives_the_same_code(void **state)
+{
+	uint8_t bytes[130], wanted[HMAC_BYTES], sum[HMAC_BYTES];
+	struct hmac_key prepared;
+
+	(void)state;
+	memset(bytes, 0xa5, sizeof(bytes));
+	for (size_t size = 0; size <= sizeof(bytes); size++) {
+		struct hmac *h = hmac_new(span_of(bytes, size));
+
+		hmac_add(h, SPAN_LITERAL("text"));
+		hmac_end(h, wanted);
+		hmac_set_key(h, SPAN_LITERAL("another key"));
+		hmac_prepare(span_of(bytes, size), &prepared);
+		hmac_use(h, &prepared);
+		hmac_add(h, SPAN_LITERAL("text"));
+		hmac_end(h, sum);
+		assert_memory_equal(sum, wanted, sizeof(sum));
+		hmac_free(h);
+	}
+}
