@@ -8,13 +8,4 @@
 
 #define ZFS_SUPER_MAGIC 0x2fc12fc1
 
-#ifndef CIFS_SUPER_MAGIC /* before Linux 5.17 */
-#define CIFS_SUPER_MAGIC 0xff534d42
-#define SMB2_SUPER_MAGIC 0xfe534d42
-#endif
-
-#ifndef FUSE_SUPER_MAGIC /* before Linux 5.17 */
-#define FUSE_SUPER_MAGIC 0x65735546
-#endif
-
 #endif

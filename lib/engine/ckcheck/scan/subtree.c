@@ -15,8 +15,10 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/magic.h>
+#include <linux/openat2.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <sys/sysmacros.h>
 #include <sys/vfs.h>
 #include <unistd.h>
@@ -33,13 +35,6 @@
 
 #include "base/banned.h"
 
-/* From <linux/openat2.h>, which the build host may lack. */
-enum {
-	CALL_OPENAT2 = 437,
-	HOW_NO_SYMLINKS = 0x04,
-	HOW_BENEATH = 0x08
-};
-
 const struct subtree subtree_anywhere = { .links = SUBTREE_ALL_LINKS, .is_unbounded = true };
 const struct subtree subtree_named = { .links = SUBTREE_TRUSTED_LINKS, .is_unbounded = true };
 const struct subtree subtree_own = { .links = SUBTREE_OWN_LINKS, .is_unbounded = true };
@@ -48,10 +43,9 @@ const struct subtree subtree_own = { .links = SUBTREE_OWN_LINKS, .is_unbounded =
 
 static int open_with_openat2(int dir_fd, const char *name, int flags)
 {
-	const struct {
-		uint64_t flags, mode, resolve;
-	} how = { .flags = (unsigned)flags | O_CLOEXEC, .resolve = HOW_BENEATH | HOW_NO_SYMLINKS };
-	long fd = syscall(CALL_OPENAT2, dir_fd, name, &how, sizeof(how));
+	const struct open_how how = { .flags = (unsigned)flags | O_CLOEXEC,
+				      .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS };
+	long fd = syscall(SYS_openat2, dir_fd, name, &how, sizeof(how));
 
 	return fd < 0 ? -errno : (int)fd;
 }
