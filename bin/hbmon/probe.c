@@ -221,6 +221,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	} else {
 		sigset_t termination = child_termination_signals();
 
+		(void)probe_spec_warn(p.spec);
 		reap_adopt_orphans();
 		loop_cancel_signal(p.loop, SIGTERM, on_signal, &p);
 		loop_cancel_signal(p.loop, SIGINT, on_signal, &p);

@@ -30,6 +30,7 @@ static const struct {
 	{ "imap://", URL_IMAP, 143 },          { "ldap://", URL_LDAP, 389 },
 	{ "pop3://", URL_POP3, 110 },          { "smtp://", URL_SMTP, 25 },
 	{ "valkey://", URL_REDIS, 0 },         { "valkeys://", URL_REDISS, 0 },
+	{ "mysql://", URL_MYSQL, 0 },          { "mariadb://", URL_MYSQL, 0 },
 };
 /* clang-format on */
 

@@ -37,7 +37,8 @@ enum url_scheme {
 	URL_IMAP,
 	URL_LDAP,
 	URL_POP3,
-	URL_SMTP
+	URL_SMTP,
+	URL_MYSQL /* also mariadb:// */
 };
 
 struct url_host {

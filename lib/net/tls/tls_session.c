@@ -284,8 +284,7 @@ static int finish_handshake(struct tls_session *s)
 		return fail(s, -EKEYREJECTED, " has no shared key");
 	s->is_established = true;
 	if (s->binding.lib->SSL_is_server(s->binding.ssl) && s->binding.presented != NULL)
-		s->client_expiry_s = tls_certificates_expiry_s(
-			s->binding.lib->SSL_get0_verified_chain(s->binding.ssl));
+		s->client_expiry_s = tls_session_peer_expiry_s(s);
 	find_name(s);
 	count_issuer(&s->binding);
 	(void)tls_session_flush(s); /* the next write reports a failure */
@@ -619,6 +618,21 @@ void tls_session_peer_id(const struct tls_session *s, char id[static TLS_PEER_ID
 			       b->key_identity);
 	else
 		tls_certificates_write_id(b->lib->SSL_get0_verified_chain(b->ssl), id);
+}
+
+static const STACK_OF(X509) * verified_chain(const struct tls_session *s)
+{
+	return s->is_established ? s->binding.lib->SSL_get0_verified_chain(s->binding.ssl) : NULL;
+}
+
+uint64_t tls_session_peer_expiry_s(const struct tls_session *s)
+{
+	return tls_certificates_expiry_s(verified_chain(s));
+}
+
+uint64_t tls_session_peer_overdue_expiry_s(const struct tls_session *s)
+{
+	return tls_certificates_overdue_expiry_s(verified_chain(s));
 }
 
 const char *tls_session_key_file(const struct tls_session *s)

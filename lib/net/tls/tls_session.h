@@ -122,6 +122,13 @@ const char *tls_session_peer_name(const struct tls_session *s);
  */
 void tls_session_peer_id(const struct tls_session *s, char id[static TLS_PEER_ID_BYTES]);
 
+/*
+ * Return the Unix time at which the first certificate of the peer's verified chain expires, or 0 if
+ * there is no such chain. The second function considers only those that are overdue for renewal.
+ */
+uint64_t tls_session_peer_expiry_s(const struct tls_session *s);
+uint64_t tls_session_peer_overdue_expiry_s(const struct tls_session *s);
+
 /* Return the last 95 bytes of the path of the shared key in use, or "" if there is none. */
 const char *tls_session_key_file(const struct tls_session *s);
 

@@ -162,10 +162,10 @@ has_exited()
 }
 
 @test "hbmon wait: exec: is offered only where it is accepted" {
-	run -64 hbmon wait redis://db/app
+	run -64 hbmon wait amqp://db/app
 	[[ $output != *' exec:'* ]]
 	assert_output_has "--probe 'exec:COMMAND'"
-	run -3 hbmon probe --once redis://db/app
+	run -3 hbmon probe --once amqp://db/app
 	assert_output_has ' or exec:COMMAND'
 }
 

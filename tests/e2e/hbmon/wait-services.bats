@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# hbmon wait and probes with the targets postgres:// and unix:.
+# hbmon wait and probes with PostgreSQL, Unix sockets, and servers that are no databases.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
 
 bats_require_minimum_version 1.5.0
@@ -67,6 +67,14 @@ listen()
 	agrees 0 "postgres://$server,[::1]:$closed/app?target_session_attrs=any"
 	agrees 0 "postgres:///app?host=127.0.0.1,$POSTGRES_DIR&port=$closed,$port"
 	agrees 0 "postgres:///app?host=$PWD,127.0.0.1&port=$port"
+	agrees 0 "postgres://%2Fnone:$port/app?hostaddr=127.0.0.1"
+	agrees 0 "postgres:///app?hostaddr=::1,127.0.0.1&port=$closed,$port"
+	agrees 2 "postgres://$server/app?hostaddr=127.0.0.2"
+	PGHOSTADDR=127.0.0.2 agrees 2 "postgres://$server/app"
+	PGHOST=$POSTGRES_DIR PGPORT=$port agrees 0 postgres:///app
+	PGHOST=/none,127.0.0.1 agrees 0 "postgres://app:s3cret@:$port/app"
+	PGHOST=/none agrees 0 "postgres://$server/app"
+	PGHOST=/none agrees 2 "postgres://:$port/app"
 	agrees 2 "postgres://app:s3cret@127.0.0.1:$closed,%2Fnone/app"
 	assert_output_has "127.0.0.1:$closed: connection refused; %2Fnone: no such file"
 	hbmon wait "postgres://127.0.0.1:$closed,$server/app"
@@ -102,8 +110,42 @@ listen()
 	[[ $output != *s3cret* ]]
 	for url in localhost:1/s3cret@localhost app:a@s3cret@localhost app:s3cret@/app \
 		app:s3cret@localhost,localhost:x 'app:s3cret@localhost,localhost?port=1,2,3'; do
-		run -64 hbmon wait "postgres://$url"
+		run -64 env -u PGHOST -u PGHOSTADDR hbmon wait "postgres://$url"
 		[[ $output != *s3cret* ]]
+	done
+}
+
+@test "hbmon: no mistake in the URL of MySQL or Redis reveals its password" {
+	local port scheme url
+
+	port=$(free_port)
+	listen "$port" $'HTTP/1.1 400 Bad Request\r\n'
+	run -2 hbmon probe --once -t 60 "redis://:s3cret@127.0.0.1:$port"
+	assert_output_has 'the reply is not that of Redis'
+	for scheme in mysql mysql+pymysql redis rediss; do
+		for url in localhost:1/s3cret@localhost 'localhost:1#s3cret@localhost' \
+			'localhost:1?s3cret@localhost' app:s3cret@/app app:s3cret@localhost:x; do
+			run -64 hbmon wait "$scheme://$url"
+			[[ $output != *s3cret* ]]
+		done
+	done
+}
+
+@test "hbmon: a port that is open, but leads to no database, fails the database's URL" {
+	local port scheme
+
+	port=$(free_port)
+	python3 - "$port" 3>&- 4>&- <<-'END' &
+		import socket, sys
+		server = socket.create_server(("127.0.0.1", int(sys.argv[1])))
+		while True:
+		    server.accept()[0].close()
+	END
+	pids+=("$!")
+	hbmon wait --interval 10ms "127.0.0.1:$port"
+	for scheme in postgres mysql redis; do
+		run -2 hbmon probe --once -t 60 "$scheme://127.0.0.1:$port"
+		assert_output_has 'closed without a reply'
 	done
 }
 

@@ -1,6 +1,6 @@
 /*
- * Checks one IP address of a health check's target, with a TCP connection, an ICMP ping, a TLS
- * handshake or an HTTP request.
+ * Checks one IP address of a health check's target, with a TCP connection, an ICMP ping, a dialog
+ * with a database, a TLS handshake or an HTTP request.
  *
  * A failure is attributed to the target's process, and not to its host, whenever the host has
  * answered, even if only to refuse the connection.
@@ -14,6 +14,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <string.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 
@@ -22,7 +23,6 @@
 #include "codec/protocol/icmp.h"
 #include "codec/regex.h"
 #include "engine/hbmon/probe/probe_http.h"
-#include "engine/hbmon/probe/probe_postgres.h"
 #include "net/socket.h"
 #include "net/unix_socket.h"
 #include "os/clock.h"
@@ -33,7 +33,7 @@
 
 enum {
 	PACKET_BYTES = 512,
-	POSTGRES_PACKET_BYTES =
+	DATABASE_PACKET_BYTES =
 		4096 /* holds all that follows a login; unread data causes a reset */
 };
 
@@ -410,50 +410,102 @@ static void start_tls(struct probe_attempt *a)
 		a->has_asked = send(fd, request.data, request.len, MSG_NOSIGNAL) > 0;
 }
 
-/* --- PostgreSQL. */
+/* --- Databases. */
 
-static void send_startup(struct probe_attempt *a)
+/* End a dialog whose connection has ended or failed before there was a verdict. */
+static void end_unfinished(struct probe_attempt *a)
 {
-	struct buf message = BUF_INIT(2 * PROBE_URL_BYTES);
+	const struct tls_session *tls = stream_tls(a->stream);
+	struct err err;
 
-	probe_postgres_write_startup(&a->step->url, &message);
-	/* A new connection has room for the message. The next read reports any error. */
-	(void)send(stream_fd(a->stream), message.data, message.size, MSG_NOSIGNAL);
-	buf_release(&message);
-	a->phase = PROBE_PHASE_EXCHANGE;
-	stream_watch(a->stream, LOOP_READABLE);
+	if (tls == NULL || tls_session_error(tls)[0] == '\0') {
+		end_attempt(a, PROBE_FAILED, CAUSE_PROTOCOL,
+			    "the connection was closed without a reply");
+		return;
+	}
+	tls_client_explain(probe_spec_tls(a->step->spec, true), tls_session_error(tls), &err);
+	if (tls_session_is_untrusted(tls))
+		(void)err_hint(&err, 0, "to trust a private CA, use --tls-ca");
+	end_attempt(a, PROBE_FAILED, CAUSE_TLS, PRINTABLE_ERR(&err));
 }
 
-/* Collect the reply to the startup message in a->body, and end the attempt once it is complete. */
-static void read_postgres_reply(struct probe_attempt *a)
+/*
+ * Send what is new in the dialog's output, and wait for room if some remains. The next read reports
+ * any error.
+ */
+static void send_output(struct probe_attempt *a, struct span output)
 {
-	const struct span goodbye = PROBE_POSTGRES_TERMINATE;
-	char packet[POSTGRES_PACKET_BYTES];
+	const struct span rest = span_from(output, a->sent);
+	const struct iovec part = { .iov_base = (void *)(uintptr_t)rest.data, .iov_len = rest.len };
+	const int64_t written = rest.len == 0 ? 0 : stream_write(a->stream, &part, 1);
+	const bool has_failed = written < 0 && written != -EAGAIN;
+
+	if (written > 0)
+		a->sent += (size_t)written;
+	stream_watch(a->stream, a->sent < output.len && !has_failed ? LOOP_READABLE | LOOP_WRITABLE
+								    : LOOP_READABLE);
+}
+
+/* Collect the server's input in a->body, answer it, and end the attempt once there is a verdict. */
+static void converse(struct probe_attempt *a)
+{
+	const struct tls_session *tls = stream_tls(a->stream);
+	char packet[DATABASE_PACKET_BYTES];
 	const int64_t received = stream_read(a->stream, packet, sizeof(packet));
+	struct buf output = BUF_INIT(2 * PROBE_URL_BYTES);
+	enum probe_verdict verdict;
 	struct err detail;
 
 	buf_add(&a->body, span_of(packet, received > 0 ? (size_t)received : 0));
-	switch (probe_postgres_judge(buf_span(&a->body), &detail)) {
-	case PROBE_POSTGRES_INCOMPLETE:
+	verdict = kind_of(a)->converse(&a->step->url, buf_span(&a->body), &output, &detail);
+	send_output(a, buf_span(&output));
+	buf_release(&output);
+	if (tls != NULL && received > 0) {
+		a->result.certificate_expires_ms = tls_session_peer_expiry_s(tls) * 1000;
+		a->result.overdue_expires_ms = tls_session_peer_overdue_expiry_s(tls) * 1000;
+	}
+	switch (verdict) {
+	case PROBE_VERDICT_INCOMPLETE:
 		if (received <= 0 && received != -EAGAIN)
-			end_attempt(a, PROBE_FAILED, CAUSE_PROTOCOL,
-				    "the connection was closed without a reply");
+			end_unfinished(a);
 		break;
-	case PROBE_POSTGRES_LOGGED_IN:
-		/* This only keeps a complaint out of the server's log, so it may fail. */
-		(void)send(stream_fd(a->stream), goodbye.data, goodbye.len, MSG_NOSIGNAL);
+	case PROBE_VERDICT_READY:
+		stream_end(a->stream); /* so that the server logs no truncated TLS session */
 		end_attempt(a, PROBE_PASSED, CAUSE_NONE, detail.text);
 		break;
-	case PROBE_POSTGRES_READY:
-		end_attempt(a, PROBE_PASSED, CAUSE_NONE, detail.text);
-		break;
-	case PROBE_POSTGRES_REJECTING:
+	case PROBE_VERDICT_REJECTING:
 		end_attempt(a, PROBE_FAILED, CAUSE_REFUSED, detail.text);
 		break;
-	case PROBE_POSTGRES_FOREIGN:
+	case PROBE_VERDICT_FOREIGN:
 		end_attempt(a, PROBE_FAILED, CAUSE_PROTOCOL, detail.text);
 		break;
 	}
+}
+
+/* Begin the dialog with a database on a new connection, after a TLS handshake if it has one. */
+static void start_dialog(struct probe_attempt *a)
+{
+	const struct probe_spec *spec = a->step->spec;
+	struct url_host host = a->step->url.host;
+	struct tls_credentials *credentials;
+	struct err err;
+
+	a->phase = PROBE_PHASE_EXCHANGE;
+	if (!kind_of(a)->has_tls) {
+		converse(a);
+		return;
+	}
+	if (tls_client_credentials(probe_spec_tls(spec, true), &credentials, &err) < 0) {
+		end_attempt(a, PROBE_UNCHECKED, CAUSE_START_FAILED, PRINTABLE_ERR(&err));
+		return;
+	}
+	if (spec->tls_authority != NULL)
+		host.name =
+			span_of(spec->tls_authority,
+				(size_t)(strrchr(spec->tls_authority, ':') - spec->tls_authority));
+	/* The stream becomes writable when the handshake has ended. */
+	stream_connect_tls(a->stream, credentials,
+			   ERR_TEXT("%.*s", (int)host.name.len, host.name.data));
 }
 
 /* --- Connections and pings. */
@@ -524,8 +576,8 @@ static void end_connect(struct probe_attempt *a)
 		end_attempt(a, PROBE_PASSED, CAUSE_NONE, "connected");
 	else if (r < 0)
 		fail_to_connect(a, r);
-	else if (kind_of(a)->goal == PROBE_GOAL_POSTGRES)
-		send_startup(a);
+	else if (kind_of(a)->goal == PROBE_GOAL_DATABASE)
+		start_dialog(a);
 	else if (a->step->http == NULL)
 		fail_to_start(a, -EMFILE); /* the HTTP client could not be created */
 	else if (kind_of(a)->dialog != PROBE_DIALOG_NONE)
@@ -541,8 +593,8 @@ static void on_event(void *arg, unsigned events)
 	(void)events;
 	if (kind_of(a)->goal == PROBE_GOAL_ECHO)
 		read_ping_reply(a);
-	else if (kind_of(a)->goal == PROBE_GOAL_POSTGRES && a->phase == PROBE_PHASE_EXCHANGE)
-		read_postgres_reply(a);
+	else if (kind_of(a)->goal == PROBE_GOAL_DATABASE && a->phase == PROBE_PHASE_EXCHANGE)
+		converse(a);
 	else
 		end_connect(a);
 	if (a->phase == PROBE_PHASE_DONE)

@@ -1,6 +1,6 @@
 /*
- * Checks one IP address of a health check's target, with a TCP connection, an ICMP ping, a TLS
- * handshake, or one HTTP request on a new connection. This module is internal to the health checks
+ * Checks one IP address of a health check's target, with a TCP connection, an ICMP ping, a dialog
+ * with a database, a TLS handshake, or one HTTP request on a new connection. This module is internal to the health checks
  * of probe.c, which enforces the timeout.
  */
 #ifndef ENGINE_HBMON_PROBE_PROBE_ATTEMPT_H
@@ -52,6 +52,7 @@ struct probe_attempt {
 	struct stream *stream;
 	uint64_t nonce;
 	bool has_asked; /* for STARTTLS */
+	size_t sent; /* bytes of the dialog with a database */
 	struct http_exchange *exchange;
 	size_t received; /* bytes of the response body */
 	bool is_truncated; /* the body exceeds PROBE_HTTP_READ_BYTES */

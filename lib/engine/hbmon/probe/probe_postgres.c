@@ -11,8 +11,8 @@
 #include <stdlib.h>
 
 #include "base/num.h"
-#include "base/printable.h"
 #include "codec/wire.h"
+#include "net/address.h"
 
 #include "base/banned.h"
 
@@ -33,17 +33,6 @@ bool probe_postgres_is_url(struct span text)
 
 	return scheme == URL_POSTGRES ||
 	       (scheme == URL_OTHER && span_case_starts(text, SPAN_LITERAL("postgresql+")));
-}
-
-/* Return the last value of a query parameter, or otherwise the fallback. */
-static struct span parameter(struct span query, const char *name, struct span fallback)
-{
-	struct span value, key;
-
-	while (query.len > 0 && span_cut(&query, '&', &value))
-		if (span_cut(&value, '=', &key) && span_equal(key, span_str(name)))
-			fallback = value;
-	return fallback;
 }
 
 static bool is_directory(struct span host)
@@ -84,29 +73,70 @@ static struct span cut_port(struct span *server)
 	return span_from(whole, colon);
 }
 
+/* Return a setting from the query, or else from the URL's authority, or else from a variable. */
+static struct span setting(const struct url *url, const char *name, struct span from_authority,
+			   const char *variable)
+{
+	const struct span value = probe_database_parameter(url, name, from_authority);
+	const char *fallback = getenv(variable);
+
+	return value.len > 0 || fallback == NULL ? value : span_str(fallback);
+}
+
+static struct span addresses_of(const struct url *url)
+{
+	return setting(url, "hostaddr", span_str(""), "PGHOSTADDR");
+}
+
+/* Return the list of hosts. Those from the authority may have ports. */
+static struct span hosts_of(const struct url *url)
+{
+	struct span host = url->authority;
+
+	(void)cut_port(&host);
+	return setting(url, "host", host.len == 0 ? host : url->authority, "PGHOST");
+}
+
+/* Return the list that says how many servers there are, and where. */
+static struct span servers_of(const struct url *url)
+{
+	return addresses_of(url).len > 0 ? addresses_of(url) : hosts_of(url);
+}
+
+/* Parse a host. Outside the authority, an IPv6 address has no brackets. */
+static const char *parse_host(struct span text, struct url_host *out)
+{
+	struct address address;
+
+	*out = (struct url_host){ .name = text };
+	if (text.len == 0)
+		return "expected a host, ?host=DIRECTORY for a socket, or PGHOST";
+	if (is_directory(text) ||
+	    address_parse(span_str(ERR_TEXT("[%.*s]:1", (int)text.len, text.data)), &address))
+		return NULL;
+	return url_parse_host(text, out);
+}
+
 /*
  * Reduce a URL to one of its servers: set url->host, and make url->authority name only that host.
- * As in libpq, a single port applies to all hosts, and PGPORT is the default. Return NULL or an
- * error.
+ * As in libpq, a single port applies to all hosts, and an address replaces its host. Return NULL or
+ * an error.
  */
 static const char *select_server(struct url *url, size_t index)
 {
-	struct span server = item_at(url->authority, index), host = server;
-	struct span port = cut_port(&host);
+	const struct span server = item_at(url->authority, index);
+	const struct span address = item_at(addresses_of(url), index);
+	struct span host = server, port = cut_port(&host);
 	uint64_t number = DEFAULT_PORT;
-	const char *why = NULL, *default_port = getenv("PGPORT");
+	const char *why, *default_port = getenv("PGPORT");
 
-	port = item_at(parameter(url->query, "port", port), index);
+	port = item_at(probe_database_parameter(url, "port", port), index);
 	if (port.len == 0 && default_port != NULL)
 		port = item_at(span_str(default_port), index);
 	if (port.len > 0 && num_parse(port, 1, UINT16_MAX, &number) < 0)
 		return "the port, or else PGPORT, is not a number from 1 to 65535";
-	host = item_at(parameter(url->query, "host", host), index);
-	url->host.name = host;
-	if (host.len == 0)
-		return "expected a host, or ?host=DIRECTORY for a socket";
-	if (!is_directory(host))
-		why = url_parse_host(host, &url->host);
+	host = address.len > 0 ? address : item_at(setting(url, "host", host, "PGHOST"), index);
+	why = parse_host(host, &url->host);
 	url->authority = host.data == server.data ? server : host;
 	url->host.port = (uint16_t)number;
 	return why;
@@ -117,30 +147,27 @@ static struct url split(struct span text)
 	struct url url = url_split(text);
 
 	url.scheme = URL_POSTGRES;
-	url.user = parameter(url.query, "user", url.user);
+	url.user = probe_database_parameter(&url, "user", url.user);
 	return url;
 }
 
 const char *probe_postgres_parse(struct span text, struct url *out)
 {
 	const struct url url = split(text);
-	const struct span hosts = parameter(url.query, "host", url.authority);
-	const size_t port_count = item_count(parameter(url.query, "port", url.authority));
+	const struct span hosts = servers_of(&url);
+	const size_t port_count = item_count(probe_database_parameter(&url, "port", url.authority));
+	const char *why = probe_database_check_url(text, &url);
 	struct url server = url;
 
-	if (printable_prefix_size(text) < text.len)
-		return "the URL contains a control character";
-	/* Otherwise, the rest of the password would be taken for the host and the database. */
-	if (span_find(url.path, '@') < url.path.len ||
-	    span_find(url.authority, '@') < url.authority.len)
-		return "in a user or password, write / as %2F and @ as %40";
+	if (why != NULL)
+		return why;
+	if (hosts_of(&url).len > 0 && item_count(hosts_of(&url)) != item_count(hosts))
+		return "expected one hostaddr for each host";
 	if (item_count(hosts) > PROBE_POSTGRES_HOSTS_MAX)
 		return "the URL has more than 16 hosts";
 	if (port_count != 1 && port_count != item_count(hosts))
 		return "expected one port, or one for each host";
 	for (size_t i = item_count(hosts); i > 0; i--) {
-		const char *why;
-
 		server = url;
 		why = select_server(&server, i - 1);
 		if (why != NULL)
@@ -154,8 +181,7 @@ const char *probe_postgres_parse(struct span text, struct url *out)
 bool probe_postgres_server(struct span text, size_t index, struct url *out)
 {
 	*out = split(text);
-	return index < item_count(parameter(out->query, "host", out->authority)) &&
-	       select_server(out, index) == NULL;
+	return index < item_count(servers_of(out)) && select_server(out, index) == NULL;
 }
 
 void probe_postgres_write_socket(const struct url *url, struct buf *out)
@@ -179,7 +205,7 @@ static void add_setting(struct buf *out, const char *name, struct span value)
 	buf_release(&text);
 }
 
-void probe_postgres_write_startup(const struct url *url, struct buf *out)
+static void write_startup(const struct url *url, struct buf *out)
 {
 	const struct span database = span_from(url->path, url->path.len > 0 ? 1 : 0);
 	struct buf settings = BUF_INIT(SIZE_MAX);
@@ -187,7 +213,7 @@ void probe_postgres_write_startup(const struct url *url, struct buf *out)
 	struct wire_writer w = wire_writer(head, sizeof(head));
 
 	add_setting(&settings, "user", url->user.len > 0 ? url->user : SPAN_LITERAL("postgres"));
-	add_setting(&settings, "database", parameter(url->query, "dbname", database));
+	add_setting(&settings, "database", probe_database_parameter(url, "dbname", database));
 	add_setting(&settings, "application_name", SPAN_LITERAL("hbmon"));
 	buf_add_char(&settings, '\0');
 	wire_put_u32(&w, (uint32_t)(sizeof(head) + settings.size));
@@ -208,40 +234,41 @@ static struct span error_field(struct span fields, char letter)
 	return SPAN_LITERAL("");
 }
 
-static enum probe_postgres_verdict conclude(enum probe_postgres_verdict verdict, struct err *detail)
+static enum probe_verdict conclude(enum probe_verdict verdict, struct err *detail)
 {
 	(void)err_set(detail, 0,
-		      verdict == PROBE_POSTGRES_FOREIGN ? "the reply is not that of PostgreSQL"
-							: "accepting connections");
+		      verdict == PROBE_VERDICT_FOREIGN ? "the reply is not that of PostgreSQL"
+						       : "accepting connections");
 	return verdict;
 }
 
-enum probe_postgres_verdict probe_postgres_judge(struct span input, struct err *detail)
+enum probe_verdict probe_postgres_converse(const struct url *url, struct span input,
+					   struct buf *output, struct err *detail)
 {
 	struct wire w = wire_reader(input);
 	const uint8_t type = wire_u8(&w);
 	const uint32_t size = wire_u32(&w);
-	struct span body, code, message;
+	struct span body, code;
 
+	write_startup(url, output);
 	if (input.len > 0 && type != 'R' && type != 'E')
-		return conclude(PROBE_POSTGRES_FOREIGN, detail);
+		return conclude(PROBE_VERDICT_FOREIGN, detail);
 	if (input.len < 1 + LENGTH_BYTES)
-		return PROBE_POSTGRES_INCOMPLETE;
+		return PROBE_VERDICT_INCOMPLETE;
 	if (size < REPLY_BYTES_MIN || size > REPLY_BYTES_MAX)
-		return conclude(PROBE_POSTGRES_FOREIGN, detail);
+		return conclude(PROBE_VERDICT_FOREIGN, detail);
 	if (input.len < 1 + size)
-		return PROBE_POSTGRES_INCOMPLETE;
-	if (type == 'R') /* a request for authentication, of which the method 0 means success */
-		return conclude(wire_u32(&w) == 0 ? PROBE_POSTGRES_LOGGED_IN : PROBE_POSTGRES_READY,
-				detail);
+		return PROBE_VERDICT_INCOMPLETE;
+	if (type == 'R') { /* a request for authentication, of which the method 0 means success */
+		if (wire_u32(&w) == 0) /* Terminate keeps a complaint out of the server's log */
+			buf_add(output, SPAN_LITERAL("X\0\0\0\4"));
+		return conclude(PROBE_VERDICT_READY, detail);
+	}
 	body = wire_raw(&w, size - LENGTH_BYTES);
 	code = error_field(body, 'C');
 	if (code.len != SQLSTATE_BYTES)
-		return conclude(PROBE_POSTGRES_FOREIGN, detail);
+		return conclude(PROBE_VERDICT_FOREIGN, detail);
 	if (!span_equal(code, SPAN_LITERAL("57P03")))
-		return conclude(PROBE_POSTGRES_READY, detail);
-	message = error_field(body, 'M');
-	(void)err_set(detail, 0, "rejecting connections: %.*s", (int)printable_prefix_size(message),
-		      message.data);
-	return PROBE_POSTGRES_REJECTING;
+		return conclude(PROBE_VERDICT_READY, detail);
+	return probe_database_reject(error_field(body, 'M'), detail);
 }

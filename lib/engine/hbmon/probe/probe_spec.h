@@ -59,6 +59,9 @@ const char *probe_spec_validate_target(const char *target);
 				  struct probe_tls_pool *pool, const char **key_out,
 				  struct err *err);
 
+/* Log a warning if the checks could harm their target, and return whether that is so. */
+bool probe_spec_warn(const struct probe_spec *spec);
+
 /* Add a reference, and return spec. */
 struct probe_spec *probe_spec_retain(struct probe_spec *spec);
 

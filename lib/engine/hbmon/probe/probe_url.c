@@ -9,7 +9,9 @@
 
 #include <string.h>
 
+#include "engine/hbmon/probe/probe_mysql.h"
 #include "engine/hbmon/probe/probe_postgres.h"
+#include "engine/hbmon/probe/probe_redis.h"
 
 #include "base/banned.h"
 
@@ -47,6 +49,7 @@ bool probe_url_is_socket(struct span text)
 bool probe_url_is_supported(struct span text)
 {
 	return probe_url_is_socket(text) || probe_postgres_is_url(text) ||
+	       probe_mysql_is_url(text) ||
 	       probe_kind_of(url_split(text).scheme)->goal != PROBE_GOAL_NONE;
 }
 
@@ -68,11 +71,14 @@ void probe_url_write_socket(struct span text, const struct url *url, struct buf 
 		buf_add(out, url->host.name);
 	else if (url->scheme == URL_POSTGRES)
 		probe_postgres_write_socket(url, out);
+	else if (url->scheme == URL_MYSQL)
+		probe_mysql_write_socket(url, out);
 }
 
 const char *probe_url_parse(struct span text, struct url *out)
 {
-	enum probe_goal goal = probe_kind_of(url_split(text).scheme)->goal;
+	const enum url_scheme scheme = url_split(text).scheme;
+	const enum probe_goal goal = probe_kind_of(scheme)->goal;
 	const char *why;
 
 	if (!probe_url_is_supported(text))
@@ -83,13 +89,17 @@ const char *probe_url_parse(struct span text, struct url *out)
 		return parse_socket(text, out);
 	if (probe_postgres_is_url(text))
 		return probe_postgres_parse(text, out);
+	if (probe_mysql_is_url(text))
+		return probe_mysql_parse(text, out);
+	if (scheme == URL_REDIS || scheme == URL_REDISS)
+		return probe_redis_parse(text, out);
 	why = url_parse(text, out);
 	/* An HTTP URL needs no further checks. */
 	if (why != NULL || goal == PROBE_GOAL_RESPONSE)
 		return why;
 	/* Other targets must have nothing but HOST[:PORT] after the scheme. */
 	if (out->authority.len < url_after_scheme(text).len)
-		return "only http and https URLs can have a user or a path";
+		return "only the URL of a web server or a database can have a user or a path";
 	if (goal == PROBE_GOAL_ECHO)
 		return out->host.port != 0 ? "expected icmp://HOST, without a port" : NULL;
 	return url_port(out) == 0 ? "expected a port after the host" : NULL;

@@ -15,7 +15,7 @@ enum {
 
 #define PROBE_URL_FORMS \
 	"http[s]://HOST/PATH, {tcp,tls}://HOST:PORT, " \
-	"{postgres,smtp,imap,pop3,ftp,ldap,icmp}://HOST, unix:PATH"
+	"{postgres,mysql,redis[s],smtp,imap,pop3,ftp,ldap,icmp}://HOST, unix:PATH"
 
 /* Return whether text has the form unix:PATH. */
 bool probe_url_is_socket(struct span text);
