@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <stddef.h>
 #include <stdlib.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -23,6 +22,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "process/process_exit.h"
 #include "process/shell.h"
 #include "verbs.h"
 
@@ -225,21 +225,19 @@ static void on_process_end(void *arg, unsigned events)
 static enum exit_code open_process(struct send_context *s, uint64_t pid)
 {
 	struct err err;
-	int error;
+	int fd;
 
-	/* glibc has a wrapper for this system call only since 2.36. */
-	s->pid_fd = pid == 0 ? -1 : (int)syscall(SYS_pidfd_open, (pid_t)pid, 0);
-	if (pid == 0 || s->pid_fd >= 0)
+	if (pid == 0)
 		return EXIT_YES;
-	error = errno;
-	if (error == ENOSYS || error == EPERM) {
-		log_error("--pid needs the system call pidfd_open (Linux 5.3), "
-			  "which is missing or forbidden");
-		return EXIT_UNAVAILABLE;
+	fd = process_exit_open((pid_t)pid, &err);
+	if (fd >= 0) {
+		s->pid_fd = fd;
+		return EXIT_YES;
 	}
-	err_set_errno(&err, -error);
-	log_error_cause(&err, "--pid %llu", (unsigned long long)pid);
-	return error == ESRCH ? EXIT_NO_INPUT : EXIT_IO;
+	log_failure(&err);
+	if (fd == -ENOSYS)
+		return EXIT_UNAVAILABLE;
+	return fd == -ESRCH ? EXIT_NO_INPUT : EXIT_IO;
 }
 
 static int open_notify(struct send_context *s, struct err *err)

@@ -20,6 +20,7 @@ static const struct opt options[] = {
 		    "give up after this time, with status 124 (default: 1m)"),
 	OPT_SECONDS("interval", 0, until_options, interval_ms, "TIME", 10, DAY_MS,
 		    "pause after a failed check (default: 1s)"),
+	GIVE_UP_OPTIONS(until_options),
 	OPT_TEXT("command", 'c', until_options, shell_text, "TEXT", "run TEXT with bash -uc",
 		 .is_command = true),
 	{ .name = NULL },

@@ -37,12 +37,14 @@ complete -c hbmon -n __fish_use_subcommand -a key -d 'Derive a sender\'s key fro
 complete -c hbmon -n __fish_use_subcommand -a test-alert -d 'Send a test alert and its recovery to receivers, and print the results.'
 complete -c hbmon -n __fish_use_subcommand -l help -d 'show the verbs'
 complete -c hbmon -n __fish_use_subcommand -l version -d 'show the version'
-complete -c hbmon -n '__hbmon_types wait -ge 0 "*" --probe --listen -l --control --wait -w --timeout -t --interval --check-timeout --rise --max-latency --http-method --header --header-file --body --body-file --http-status --body-match --redirects --proxy --certificate-warning --tls-name --tls-pin --tls-ca --tls-cert --tls-key --tls-crl' -F
+complete -c hbmon -n '__hbmon_types wait -ge 0 "*" --probe --listen -l --control --wait -w --timeout -t --pid --unless --interval --check-timeout --rise --max-latency --http-method --header --header-file --body --body-file --http-status --body-match --redirects --proxy --certificate-warning --tls-name --tls-pin --tls-ca --tls-cert --tls-key --tls-crl' -F
 complete -c hbmon -n '__hbmon_types wait -ge 0' -l probe -x -d 'check this URL or exec:COMMAND, with the name in place of {}'
 complete -c hbmon -n '__hbmon_types wait -ge 0' -s l -l listen -x -d 'the address of a monitor on this host (default: 127.0.0.1:7788)'
 complete -c hbmon -n '__hbmon_types wait -ge 0' -l control -r -F -d 'the monitor\'s control socket (default: named after the port)'
 complete -c hbmon -n '__hbmon_types wait -ge 0' -s w -l wait -x -d 'give up after this time, with status 124 (default: 1m)'
 complete -c hbmon -n '__hbmon_types wait -ge 0' -s t -l timeout -x -d 'like --wait, but 0 waits forever, and a number above 3600 needs a unit'
+complete -c hbmon -n '__hbmon_types wait -ge 0' -l pid -x -d 'give up, with status 1, when this process has ended'
+complete -c hbmon -n '__hbmon_types wait -ge 0' -l unless -x -d 'give up, with status 1, if COMMAND succeeds after a failed check'
 complete -c hbmon -n '__hbmon_types wait -ge 0' -l interval -x -d 'time between checks (default: 1s)'
 complete -c hbmon -n '__hbmon_types wait -ge 0' -l check-timeout -x -d 'time limit for each check (default: 3s)'
 complete -c hbmon -n '__hbmon_types wait -ge 0' -l rise -x -d 'require N consecutive successes (default: 1)'
@@ -65,10 +67,12 @@ complete -c hbmon -n '__hbmon_types wait -ge 0' -l tls-key -r -F -d 'private key
 complete -c hbmon -n '__hbmon_types wait -ge 0' -l tls-crl -r -F -d 'certificate revocation lists'
 complete -c hbmon -n '__hbmon_types wait -ge 0' -l help -d 'show this help'
 complete -c hbmon -n '__hbmon_types wait -ge 0' -l version -d 'show the version'
-complete -c hbmon -n '__hbmon_types until -eq 0 "*" --wait -w --interval --command -c' -a '(__fish_complete_command)'
-complete -c hbmon -n '__hbmon_types until -ge 1 "*" --wait -w --interval --command -c' -F
+complete -c hbmon -n '__hbmon_types until -eq 0 "*" --wait -w --interval --pid --unless --command -c' -a '(__fish_complete_command)'
+complete -c hbmon -n '__hbmon_types until -ge 1 "*" --wait -w --interval --pid --unless --command -c' -F
 complete -c hbmon -n '__hbmon_types until -ge 0' -s w -l wait -x -d 'give up after this time, with status 124 (default: 1m)'
 complete -c hbmon -n '__hbmon_types until -ge 0' -l interval -x -d 'pause after a failed check (default: 1s)'
+complete -c hbmon -n '__hbmon_types until -ge 0' -l pid -x -d 'give up, with status 1, when this process has ended'
+complete -c hbmon -n '__hbmon_types until -ge 0' -l unless -x -d 'give up, with status 1, if COMMAND succeeds after a failed check'
 complete -c hbmon -n '__hbmon_types until -ge 0' -s c -l command -x -d 'run TEXT with bash -uc'
 complete -c hbmon -n '__hbmon_types until -ge 0' -l help -d 'show this help'
 complete -c hbmon -n '__hbmon_types until -ge 0' -l version -d 'show the version'

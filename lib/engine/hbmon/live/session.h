@@ -9,18 +9,20 @@
 #define ENGINE_HBMON_LIVE_SESSION_H
 
 #include "engine/hbmon/control.h"
+#include "engine/hbmon/live/give_up.h"
 #include "engine/hbmon/live/probe_round.h"
 
 enum {
 	LIVE_GRACE_MS = 5000 /* from SIGTERM to SIGKILL, for processes that would be left behind */
 };
 
-/* Zero it, and set the first four members, which are borrowed. */
+/* Zero it, and set the first five members. The pointers are borrowed. */
 struct live_session {
 	struct live_names *names;
 	const struct probe_settings *settings; /* a monitor uses only the interval and timeout */
 	const struct control_target *monitor;
 	bool has_command; /* a controller will use the session */
+	struct give_up_options give_up_options; /* for live_session_wait */
 
 	struct loop *loop;
 	struct watchdog *watchdog; /* NULL if no process will be started */
@@ -32,6 +34,10 @@ struct live_session {
 	struct loop_poll *signals;
 	int signal_fd;
 	uint64_t next_round_ms;
+	struct give_up give_up;
+	struct loop_poll *process_exit; /* NULL unless the process of --pid is watched */
+	struct check_runner runner; /* open only for --unless */
+	bool has_runner;
 };
 
 /*
@@ -48,11 +54,12 @@ enum exit_code live_session_round(struct live_session *s);
 
 /*
  * Repeat rounds until all names are live together. Return as above, or EXIT_DEADLINE after wait_ms
- * unless that is 0.
+ * unless that is 0, or a status of give_up.h.
  */
 enum exit_code live_session_wait(struct live_session *s, uint64_t wait_ms);
 
-/* Kill the running checks, and free the session's resources. The signals stay blocked. */
+/* Kill the running checks, and free the session's resources. The signals stay blocked, except
+ * with --unless. */
 void live_session_release(struct live_session *s);
 
 #endif
