@@ -15,12 +15,13 @@
 #include "engine/once/batch/batch.h"
 #include "engine/once/batch/placeholders.h"
 #include "engine/once/variables.h"
+#include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
-#include "process/held_output.h"
 #include "process/shell.h"
 #include "command_options.h"
 #include "common.h"
+#include "each_preview.h"
 #include "each_report.h"
 
 #include "base/banned.h"
@@ -38,9 +39,9 @@ struct each_config {
 	uint64_t jobs, failures_max;
 	uint64_t kept_ms, wait_ms; /* UINT64_MAX: not set */
 	uint64_t lost_ms; /* 0: not set */
-	const char *text, *match; /* NULL: none */
+	const char *text, *match, *output_dir; /* NULL: none */
 	struct opt_texts exemptions;
-	int is_zero, is_quiet, skips_flush;
+	int is_zero, is_quiet, skips_flush, is_dry_run, has_labels;
 };
 
 static_assert(offsetof(struct each_config, common) == 0, "shared options use its offsets");
@@ -65,6 +66,9 @@ static int check_usage(const struct each_config *c, const char *prefix, char *co
 	if (c->text == NULL && args[0] == NULL)
 		return err_set_hinted(err, -EINVAL, "missing command", "add -- COMMAND or -c TEXT");
 	if (placeholders_check_command(c->text, args, err) < 0)
+		return -EINVAL;
+	if (command_options_have_probe(&c->command) &&
+	    placeholders_check_probe(c->command.on_crash, err) < 0)
 		return -EINVAL;
 	if (c->text != NULL && !may_use_item(c->text))
 		return err_set_hinted(err, -EINVAL, "the text of -c would ignore the item",
@@ -99,28 +103,53 @@ static enum exit_code read_list(const struct each_config *c, const char *prefix,
 	return exit_from_errno(r);
 }
 
-/* Run the items under the template `call`, whose store is open, and report the result. */
-static enum exit_code run_list(const struct each_config *c, struct once_call *call,
-			       struct item_list *list, bool is_output_emptied)
+/* Run the items, and report the result. */
+static enum exit_code run_batch(const struct each_config *c, struct batch_survey survey,
+				enum batch_sink sink)
 {
-	const struct item_template template = { .call = call, .text = c->text, .match = c->match };
 	struct once_batch batch = {
-		.survey = { .list = list,
-			    .template = &template,
-			    .on_refusal = each_report_refusal },
-		.job_count = num_max(num_min(c->jobs, list->count), 1),
+		.survey = survey,
+		.job_count = num_max(num_min(c->jobs, survey.list->count), 1),
 		.failures_max = c->failures_max,
-		.is_output_emptied = is_output_emptied,
+		.output = { .sink = sink, .directory = { .fd = -1 }, .has_labels = c->has_labels },
 		.on_progress = isatty(STDERR_FILENO) && !c->is_quiet ? each_report_progress : NULL,
 	};
+	const int r = sink == SINK_DIRECTORY
+			      ? output_dir_open(&batch.output.directory, c->output_dir)
+			      : 0;
+	enum exit_code code;
+
+	if (r < 0) {
+		code = command_report_errno(c->output_dir, "cannot write to this directory", r);
+	} else {
+		code = batch_run(&batch);
+		each_report_end(&batch, code);
+	}
+	fd_release(batch.output.directory.fd);
+	return code;
+}
+
+/* Run or preview the items under the template `call`, whose store is open. */
+static enum exit_code run_list(const struct each_config *c, struct once_call *call,
+			       struct item_list *list, enum batch_sink sink, struct out *out)
+{
+	const struct item_template template = {
+		.call = call,
+		.text = c->text,
+		.match = c->match,
+		.directory = key_variables_describe_directory(&call->run.texts),
+	};
+	const struct batch_survey survey = { .list = list,
+					     .template = &template,
+					     .on_refusal = each_report_refusal };
 	enum exit_code code;
 
 	call->run.exemptions = &c->exemptions;
 	buf_init(&call->variables, SIZE_MAX / 2);
 	/* An item is data, so a $NAME in it names no variable. */
 	(void)command_variables_find(c->text, call->argv, environ, &call->variables);
-	code = batch_run(&batch);
-	each_report_end(&batch, code);
+	code = c->is_dry_run ? each_preview(&survey, c->failures_max, out)
+			     : run_batch(c, survey, sink);
 	buf_release(&call->variables);
 	return code;
 }
@@ -129,7 +158,8 @@ static enum exit_code run_each(const void *given, struct opt_operands operands, 
 {
 	const struct each_config *c = given;
 	const bool has_wait = c->wait_ms != UINT64_MAX;
-	const bool is_output_emptied = held_output_is_emptied(); /* before any message */
+	const enum batch_sink sink =
+		c->output_dir != NULL ? SINK_DIRECTORY : replay_sink_of_stdout();
 	const char *prefix = operands.items[0];
 	struct once_call call = { .options = &c->command,
 				  .argv = operands.items + 1,
@@ -144,7 +174,6 @@ static enum exit_code run_each(const void *given, struct opt_operands operands, 
 	enum exit_code code;
 	struct err err;
 
-	(void)out; /* the output of the items is written directly */
 	if (check_usage(c, prefix, call.argv, &err) < 0) {
 		log_failure(&err);
 		return EXIT_USAGE;
@@ -156,7 +185,7 @@ static enum exit_code run_each(const void *given, struct opt_operands operands, 
 	if (code == EXIT_YES)
 		code = once_open(&call.run, &c->common.store, prefix);
 	if (code == EXIT_YES) {
-		code = run_list(c, &call, &list, is_output_emptied);
+		code = run_list(c, &call, &list, sink, out);
 		once_close(&call.run);
 	}
 	items_release(&list);
@@ -182,13 +211,15 @@ static const struct opt options[] = {
 	OPT_SECONDS("wait", 'w', each_config, wait_ms, "TIME", 0, (uint64_t)1 << 40,
 		    "maximum wait for items that run elsewhere, and for an unavailable store"),
 	OPT_FLAG("quiet", 'q', each_config, is_quiet, "report only failures"),
+	OPT_FLAG("dry-run", 0, each_config, is_dry_run,
+		 "print the commands that this call would run, and change nothing"),
 	OPT_TEXT("command", 'c', each_config, text, "TEXT",
 		 "run TEXT with bash -euo pipefail; the item is $1", .is_command = true),
 	KEEP_FOR_OPTION(each_config, "lifetime of each result (default, and 0: forever)"),
 	MATCH_OPTION(each_config),
 	OPT_TEXTS("diverge", 0, each_config, exemptions, "PATTERN",
-		  "let a variable (NAME=), or the command of matching items, "
-		  "differ from earlier calls"),
+		  "let a variable (NAME=), the directory (PWD=), or the command of matching "
+		  "items differ from earlier calls"),
 	OPT_FLAG("no-sync", 0, each_config, skips_flush,
 		 "do not flush the file systems before storing results"),
 	STORE_PASS_CREDENTIALS_OPTION,

@@ -27,11 +27,6 @@ bool output_is_log(void);
 /* Return whether standard output likewise is a file that is open for appending (">>FILE"). */
 bool output_is_appended(void);
 
-static inline bool held_output_is_log(void)
-{
-	return output_is_log() || output_is_appended();
-}
-
 static constexpr size_t OUTPUT_PIPE_VARIABLE_BYTES = 80;
 
 /*

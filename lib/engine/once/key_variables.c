@@ -8,15 +8,17 @@
  * A variable without an entry was unset. Words such as $NF in an awk program therefore take no
  * space, and a record that has lost its hashes refuses a value instead of accepting every value.
  *
- * Two kinds of entry are optional, because older records lack them. They are compared only if they
+ * Three kinds of entry are optional, because older records lack them. They are compared only if they
  * exist:
  *
  * - A variable such as SECRET_NAME or MAX_TOKENS, which has an entry even if it is unset.
  * - The file on standard input, under the name "<".
+ * - The working directory of an item that is a relative path, under the name ".HOST".
  */
 #include "engine/once/key_variables.h"
 
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -243,15 +245,46 @@ bool key_variables_agree_on_input(const struct once_run *run, struct variable_co
 	return false;
 }
 
+/* Record an entry that is compared only if it exists. */
+static void add_optional(struct once_run *run, struct span variable)
+{
+	const struct stored_variable stored = find_stored(run, variable);
+
+	if (!stored.has_entry)
+		add_entry(run, variable, once_run_hash(run, variable));
+	else if (!matches(run, variable, stored))
+		mark_several_values(run, stored.offset);
+}
+
 void key_variables_add_input(struct once_run *run)
 {
-	const struct stored_variable stored = find_stored(run, SPAN_LITERAL(INPUT_ENTRY_NAME));
 	char input[INPUT_TEXT_BYTES];
 
-	if (!describe_input(input))
-		return;
-	if (!stored.has_entry)
-		add_entry(run, span_str(input), once_run_hash(run, span_str(input)));
-	else if (!matches(run, span_str(input), stored))
-		mark_several_values(run, stored.offset);
+	if (describe_input(input))
+		add_optional(run, span_str(input));
+}
+
+/* --- The working directory. */
+
+const char *key_variables_describe_directory(struct arena *arena)
+{
+	char name[HOST_NAME_MAX + 2] = ".", directory[PATH_MAX];
+
+	(void)gethostname(name + 1, HOST_NAME_MAX + 1); /* the name stays empty on failure */
+	/* A deleted directory has no name, and the empty name is recorded like any other. */
+	return arena_join(arena, name, "=",
+			  getcwd(directory, sizeof(directory)) == NULL ? "" : directory);
+}
+
+void key_variables_add_directory(struct once_run *run, const char *directory)
+{
+	add_optional(run, span_str(directory));
+}
+
+bool key_variables_agree_on_directory(const struct once_run *run, const char *directory)
+{
+	const struct stored_variable stored = find_stored(run, span_str(directory));
+
+	return !stored.has_entry || matches(run, span_str(directory), stored) ||
+	       once_run_exempts_variable(run, SPAN_LITERAL("PWD"));
 }

@@ -14,6 +14,7 @@ struct variable_conflict {
 	struct span name; /* points into the list of variables */
 	bool has_several_values; /* the earlier attempts disagree, so no value matches */
 	bool is_input; /* the difference is in standard input, which --diverge calls `name` */
+	bool is_directory; /* likewise, in the working directory */
 };
 
 /*
@@ -43,5 +44,17 @@ void key_variables_add_input(struct once_run *run);
  * that is not such a file.
  */
 bool key_variables_agree_on_input(const struct once_run *run, struct variable_conflict *out);
+
+/*
+ * Describe the working directory like a variable that has the name of this host, so that other
+ * hosts may use other directories.
+ */
+const char *key_variables_describe_directory(struct arena *arena);
+
+/* Record such a directory. */
+void key_variables_add_directory(struct once_run *run, const char *directory);
+
+/* Return whether it is the one that is recorded for this host, if any, or --diverge excuses it. */
+bool key_variables_agree_on_directory(const struct once_run *run, const char *directory);
 
 #endif

@@ -53,6 +53,18 @@ groups_requests()
 	any_store_kind=
 }
 
+@test "costs: finished items are skipped with a few requests, also with variables and files" {
+	local batch=(-j 8 --no-sync b -c ': "$DB" "$1"')
+
+	seq 60 >items
+	xargs touch <items
+	export DB=a
+	once each "${batch[@]}" <items
+	requests_at_most 7 once each "${batch[@]}" <items >results
+	DB=b requests_at_most 7 once each --diverge DB= "${batch[@]}" <items >results
+	requests_at_most 7 once each --diverge '*' b -- false <items >results
+}
+
 @test "costs: output is forwarded in large pieces" {
 	local call target
 

@@ -51,7 +51,7 @@ load ../../lib/batch
 	printf 'x\r\ny\0\0z' | once each -0 zero -- printf '[%s]' >out
 	cmp out <(printf '[x\r\ny][z]')
 	run -65 once each b -- act < <(printf 'long enough\nd\0e\0')
-	assert_output_has 'add -0'
+	assert_output_has ' -0'
 	effects_are a b c
 }
 
@@ -113,16 +113,18 @@ load ../../lib/batch
 		once each -q b -- echo did <<<a
 	done >log 2>&1
 	assert_file_is log 'did a'
-	for _ in 1 2; do
-		once each --max-out 3 long -- echo <<<long-item >log 2>&1
-	done
+	once each --max-out 3 long -- echo <<<long-item >log 2>&1
+	run -74 bash -c 'once each long -- echo <<<long-item >log 2>&1'
 	grep 'the output is incomplete' log
+	grep 'open the log with >>' log
+	once each long -- echo <<<long-item >>log 2>&1
 }
 
 @test "each: output that cannot be replayed or written is an error" {
 	assert_equal "$(once each -q --max-out 3 b -- echo <<<long-item)" long-item
 	run_tool once each b -- echo <<<long-item
 	assert_status 74
+	assert_output_is ''
 	assert_stderr_has 'add >&2'
 	once each b -- echo <<<long-item >&2
 	run -74 sh -c 'seq 5 | once each full -- echo >/dev/full'

@@ -169,8 +169,9 @@ class Batch:
         results = collections.Counter(call.file("results").read_text().splitlines())
         done = {f"result of {item}" for item in call.items if self.effects[item]}
         require(set(results) <= done and set(results.values()) <= {1}, "the output is wrong")
-        if status in (0, OUTPUT_LOST):
+        if status == 0:
             require(len(done) == len(call.items), "an item was left out")
+        if status in (0, OUTPUT_LOST):
             require((len(results) == len(done)) == (status == 0), "the output is incomplete")
         if call.host != BAD_HOST:
             require(call.items <= set(self.records()), "an item was not tried")

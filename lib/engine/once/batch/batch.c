@@ -465,20 +465,6 @@ static enum exit_code run_due_items(struct once_batch *b)
 	return code;
 }
 
-static enum exit_code replay(struct once_batch *b)
-{
-	const struct item_list *list = b->survey.list;
-	enum exit_code code;
-
-	if (held_output_is_log() && !b->is_output_emptied)
-		return EXIT_YES;
-	code = survey_replay(&b->survey);
-	b->cut_count = 0;
-	for (size_t i = 0; i < list->count; i++)
-		b->cut_count += list->items[i].state == ITEM_DONE && list->items[i].is_cut ? 1 : 0;
-	return code;
-}
-
 /* Return the exit status of a call whose own error, if any, has this status. */
 static enum exit_code status_of(const struct once_batch *b, enum exit_code error)
 {
@@ -490,8 +476,10 @@ static enum exit_code status_of(const struct once_batch *b, enum exit_code error
 		return EXIT_UNKNOWN;
 	if (error != EXIT_YES)
 		return error;
+	if (items_count_deliveries(list, DELIVERY_LOST) > 0)
+		return EXIT_IO;
 	if (list->state_counts[ITEM_DONE] == list->count)
-		return b->cut_count > 0 && !held_output_is_log() ? EXIT_IO : EXIT_YES;
+		return EXIT_YES;
 	/* Without --wait, an item is still running only if this call has failed at it before. */
 	if (b->stop != BATCH_NOT_STOPPED || b->survey.template->call->has_default_wait)
 		return EXIT_NO;
@@ -509,7 +497,7 @@ enum exit_code batch_run(struct once_batch *b)
 	store_set_wait(call->run.store, call->wait_ms);
 	code = survey_items(&b->survey, /* marks_due */ true);
 	if (code == EXIT_YES)
-		code = replay(b);
+		code = replay_items(&b->survey, &b->output);
 	if (code != EXIT_YES) {
 		b->stop = BATCH_REFUSED;
 		return code;
@@ -525,7 +513,7 @@ enum exit_code batch_run(struct once_batch *b)
 		store_set_wait(call->run.store, call->wait_ms);
 		code = survey_items(&b->survey, /* marks_due */ false);
 		if (code == EXIT_YES)
-			code = replay(b);
+			code = replay_items(&b->survey, &b->output);
 	}
 	if (code != EXIT_YES && b->stop != BATCH_SIGNALED)
 		b->stop = BATCH_ERROR;

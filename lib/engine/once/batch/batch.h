@@ -9,7 +9,7 @@
 #ifndef ENGINE_ONCE_BATCH_BATCH_H
 #define ENGINE_ONCE_BATCH_BATCH_H
 
-#include "engine/once/batch/survey.h"
+#include "engine/once/batch/replay.h"
 
 enum batch_stop {
 	BATCH_NOT_STOPPED,
@@ -23,7 +23,7 @@ struct once_batch {
 	struct batch_survey survey;
 	uint64_t job_count;
 	uint64_t failures_max; /* consecutive failures of new items that stop the call; 0: never */
-	bool is_output_emptied; /* as by ">FILE 2>&1", so even a log needs the earlier output */
+	struct batch_output output;
 	/* Called a few times a second while a line of progress can be shown; may be NULL. */
 	void (*on_progress)(const struct once_batch *b);
 	/* Results, which are also valid during on_progress. */
@@ -32,7 +32,6 @@ struct once_batch {
 	size_t due_count; /* of the items that this call may still run or wait for */
 	size_t first_due_count; /* the same, at the start */
 	size_t done_count, failed_count; /* of the items that this call has run */
-	size_t cut_count; /* of the done items whose output could not be replayed whole */
 	enum batch_stop stop;
 };
 

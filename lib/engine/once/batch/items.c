@@ -11,6 +11,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/invisible.h"
 #include "base/mem.h"
@@ -25,8 +26,7 @@
 
 /* --- The list. */
 
-/* Return text if it has at most size_max bytes, and otherwise its start and a hash of the whole. */
-static const char *name_of(struct item_list *list, struct span text, size_t size_max)
+const char *item_shorten(struct span text, size_t size_max, struct arena *arena)
 {
 	size_t kept = size_max - ITEM_HASH_DIGITS - 1;
 	uint8_t sum[SHA256_BYTES];
@@ -40,7 +40,7 @@ static const char *name_of(struct item_list *list, struct span text, size_t size
 	hash = sha256_start();
 	sha256_add(&hash, text);
 	sha256_end(&hash, sum);
-	name = arena_zalloc(&list->names, size_max + 1, 1);
+	name = arena_zalloc(arena, size_max + 1, 1);
 	memcpy(name, text.data, kept);
 	name[kept] = '#';
 	hex_encode(span_of(sum, ITEM_HASH_DIGITS / 2), name + kept + 1);
@@ -54,9 +54,10 @@ static void add_item(struct item_list *list, size_t *cap, struct span text, cons
 		return;
 	list->input.data[(size_t)(text.data - list->input.data) + text.len] = '\0';
 	list->items = mem_room(list->items, list->count, cap, sizeof(list->items[0]));
-	list->items[list->count++] = (struct batch_item){
-		.text = text.data, .name = name_of(list, text, LIMIT_NAME_BYTES - strlen(prefix))
-	};
+	list->items[list->count++] =
+		(struct batch_item){ .text = text.data,
+				     .name = item_shorten(text, LIMIT_NAME_BYTES - strlen(prefix),
+							  &list->names) };
 }
 
 /* Name the first character of a text if it is a blank or invisible, and otherwise return NULL. */
@@ -118,11 +119,6 @@ static int split_lines(struct item_list *list, const char *prefix, struct err *e
 	size_t cap = 0;
 
 	while (r == 0 && text_lines_next(&lines, &line)) {
-		if (span_find(line, '\0') < line.len)
-			return err_set_hinted(
-				err, -EBADMSG,
-				ERR_TEXT("line %" PRIu64 " contains a NUL", lines.number),
-				"if each item ends with a NUL, add -0");
 		if (span_trim(line).len == 0)
 			continue;
 		add_item(list, &cap, line, prefix); /* this also terminates the line */
@@ -231,6 +227,16 @@ void items_set_state(struct item_list *list, struct batch_item *item, enum item_
 	item->state = (uint8_t)state;
 }
 
+size_t items_count_deliveries(const struct item_list *list, enum item_delivery delivery)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < list->count; i++)
+		if (list->items[i].state == ITEM_DONE && list->items[i].delivery == delivery)
+			count++;
+	return count;
+}
+
 /* --- The call of an item. */
 
 /* Return the operands with the item in its place. For the text of -c, it comes first. */
@@ -272,13 +278,19 @@ uint64_t item_fingerprint(const struct item_template *t, const struct batch_item
 	return fingerprint_of(t, arguments_of(t, item, arena));
 }
 
-/* Return whether a pattern of --diverge matches the item, as it would match a step. */
-static bool is_exempt(const struct opt_texts *patterns, const struct batch_item *item)
+bool item_is_exempt(const struct item_template *t, const struct batch_item *item)
 {
+	const struct opt_texts *patterns = t->call->run.exemptions;
+
 	for (size_t i = 0; i < patterns->count; i++)
 		if (fnmatch(patterns->items[i], item->text, 0) == 0)
 			return true;
 	return false;
+}
+
+bool item_is_relative_path(const struct batch_item *item)
+{
+	return item->text[0] != '/' && lstat(item->text, &(struct stat){ 0 }) == 0;
 }
 
 void item_open_call(const struct item_template *t, const struct batch_item *item,
@@ -292,7 +304,8 @@ void item_open_call(const struct item_template *t, const struct batch_item *item
 	*call = *t->call; /* the list of variables is only borrowed */
 	call->print = fingerprint_of(t, args);
 	call->argv = t->text == NULL ? args : command_for_text(&texts, t->text, "bash", args);
-	call->is_exempt = is_exempt(common->exemptions, item);
+	call->is_exempt = item_is_exempt(t, item);
+	call->directory = item_is_relative_path(item) ? t->directory : NULL;
 	once_run_init(&call->run, common->options, common->store, key);
 	call->run.exemptions = common->exemptions;
 	call->run.texts = texts;

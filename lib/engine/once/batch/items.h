@@ -24,6 +24,15 @@ enum item_state {
 	ITEM_STATE_COUNT
 };
 
+/* What this call has done with the standard output of a done item. */
+enum item_delivery : uint8_t {
+	DELIVERY_PENDING,
+	DELIVERY_OVER,
+	DELIVERY_ONLY_COPY, /* this call has printed all of it, but the store lacks a part */
+	DELIVERY_FAILED, /* this call has run the item, but could not write its output */
+	DELIVERY_LOST /* another call has run the item, and the store lacks a part */
+};
+
 struct batch_item {
 	const char *text;
 	const char
@@ -33,9 +42,16 @@ struct batch_item {
 	uint8_t code; /* the exit status of a failure */
 	bool is_examined; /* the current survey has found its state */
 	bool is_due; /* this call may still run it */
-	bool is_printed; /* its output is on standard output */
+	bool is_printed; /* this call has run it, and has printed its output */
+	enum item_delivery delivery;
 	bool is_cut; /* its stored standard output is incomplete */
 };
+
+static inline bool item_has_failed(const struct batch_item *item)
+{
+	return item->state == ITEM_FAILED || item->state == ITEM_ANSWERED ||
+	       item->state == ITEM_CRASHED;
+}
 
 struct item_list {
 	struct batch_item *items; /* in the order of the input, without duplicates */
@@ -52,6 +68,7 @@ struct item_template {
 	/* run.key is the prefix with its slash. argv is the operands, with any placeholders. */
 	struct once_call *call;
 	const char *text, *match; /* of -c and --match; NULL: none */
+	const char *directory; /* from key_variables_describe_directory */
 };
 
 /*
@@ -67,6 +84,21 @@ void items_release(struct item_list *list);
 struct batch_item *items_find(const struct item_list *list, const char *name);
 
 void items_set_state(struct item_list *list, struct batch_item *item, enum item_state state);
+
+/* Return the number of done items whose delivery has this state. */
+size_t items_count_deliveries(const struct item_list *list, enum item_delivery delivery);
+
+/*
+ * Return text, which ends with a NUL, if it has at most size_max bytes. Otherwise, return its start
+ * with a '#' and a hash of the whole.
+ */
+const char *item_shorten(struct span text, size_t size_max, struct arena *arena);
+
+/* Return whether a pattern of --diverge matches the item, as it would match a step. */
+bool item_is_exempt(const struct item_template *t, const struct batch_item *item);
+
+/* Return whether the item names an existing file, and would name another in another directory. */
+bool item_is_relative_path(const struct batch_item *item);
 
 /* Return the fingerprint of an item's command. The arena is only scratch space. */
 uint64_t item_fingerprint(const struct item_template *t, const struct batch_item *item,

@@ -161,8 +161,14 @@ static bool is_joined(const char *text, size_t offset)
 	       is_part_of_name(after[after[0] == '-' ? 1 : 0]);
 }
 
-/* Check an argument, or the text of -c, in which nothing is replaced. */
-static int check_word(const char *word, bool is_shell_text, struct err *err)
+/* Nothing is replaced in shell text, which would run the item as code. */
+enum word_kind : uint8_t {
+	ARGUMENT,
+	COMMAND_TEXT,
+	PROBE_TEXT
+};
+
+static int check_word(const char *word, enum word_kind kind, struct err *err)
 {
 	for (const char *at = strchr(word, '{'); at != NULL; at = strchr(at + 1, '{')) {
 		const enum placeholder p = placeholder_at(at);
@@ -171,13 +177,14 @@ static int check_word(const char *word, bool is_shell_text, struct err *err)
 			continue; /* a parameter of the shell, such as ${1} or ${#} */
 		if (refuse_unsupported(at, err) < 0)
 			return -EINVAL;
-		if (!is_shell_text || p == NO_PLACEHOLDER)
+		if (kind == ARGUMENT || p == NO_PLACEHOLDER)
 			continue;
-		if (p != WHOLE_ITEM || is_joined(word, (size_t)(at - word)))
-			return err_set_hinted(
-				err, -EINVAL,
-				ERR_TEXT("%s is not replaced in the text of -c", forms[p].text),
-				"write %s for it", forms[p].in_bash);
+		if (kind == PROBE_TEXT || p != WHOLE_ITEM || is_joined(word, (size_t)(at - word)))
+			return err_set_hinted(err, -EINVAL,
+					      ERR_TEXT("%s is not replaced in the text of %s",
+						       forms[p].text,
+						       kind == PROBE_TEXT ? "--on-crash" : "-c"),
+					      "write %s for it", forms[p].in_bash);
 	}
 	return 0;
 }
@@ -191,10 +198,15 @@ int placeholders_check_command(const char *text, char *const *args, struct err *
 				ERR_TEXT("%s of GNU parallel is not supported", *args),
 				"give the items on standard input, as in: "
 				"printf '%%s\\n' ITEM... | once each PREFIX -- COMMAND");
-		if (check_word(*args, /* is_shell_text */ false, err) < 0)
+		if (check_word(*args, ARGUMENT, err) < 0)
 			return -EINVAL;
 	}
-	return text == NULL ? 0 : check_word(text, /* is_shell_text */ true, err);
+	return text == NULL ? 0 : check_word(text, COMMAND_TEXT, err);
+}
+
+int placeholders_check_probe(const char *text, struct err *err)
+{
+	return check_word(text, PROBE_TEXT, err);
 }
 
 /* --- The list. */

@@ -31,6 +31,9 @@ char *placeholders_replace(const char *word, const char *item, struct arena *are
  */
 [[nodiscard]] int placeholders_check_command(const char *text, char *const *args, struct err *err);
 
+/* Likewise for the `ask:` command of --on-crash, in which any {} is refused. */
+[[nodiscard]] int placeholders_check_probe(const char *text, struct err *err);
+
 /*
  * Return -EBADMSG if two items give the same {.}, {/} or {/.} that the arguments use, because one
  * would overwrite the other's file. In a path that starts with {//}, the directory counts too.

@@ -1,23 +1,25 @@
 /*
- * Reads the records and the stored output of the items of a batch.
+ * Reads the records of the items of a batch.
  *
- * A listing of the prefix settles the two common cases at little cost: an item has no record, or is
- * done with this very command. Every other item is read by itself and judged like `once KEY`. So
- * are the items of a short list, because the prefix may have many more keys.
+ * Listings of the prefix settle the two common cases at little cost: an item has no record, or is
+ * done with this very command, variables and directory. Every other item is read by itself and
+ * judged like `once KEY`.
  */
 #include "engine/once/batch/survey.h"
 
-#include <errno.h>
 #include <string.h>
-#include <unistd.h>
 
+#include "base/mem.h"
 #include "engine/once/run_store.h"
-#include "os/fd.h"
 
 #include "base/banned.h"
 
-enum {
-	SINGLE_READS_MAX = 32
+/* What the listings have shown about an item that is done with this command. */
+struct listed_item {
+	bool is_done; /* otherwise, the other members are 0 */
+	bool agrees; /* with this call in its variables and directory */
+	bool is_answered; /* with a final failure */
+	char id[REQUEST_ID_BYTES]; /* the salt of their hashes */
 };
 
 struct survey_pass {
@@ -25,23 +27,13 @@ struct survey_pass {
 	const struct once_run *common; /* its key is the prefix */
 	bool marks_due;
 	struct arena scratch;
-	struct buf output; /* replayed, but not written yet */
-	int output_error;
+	struct listed_item *listed; /* by index in the list */
+	size_t done_count; /* of those */
+	struct once_run stored; /* holds the ID and the hashes of one listed record */
+	bool agrees_without_hashes; /* this call agrees with a record that has no variables */
 };
 
-static struct survey_pass pass_of(const struct batch_survey *s)
-{
-	return (struct survey_pass){ .survey = s,
-				     .common = &s->template->call->run,
-				     .output = BUF_INIT(SIZE_MAX / 2) };
-}
-
-static struct batch_item *find_item(const struct survey_pass *p, const char *key)
-{
-	return items_find(p->survey->list, key + strlen(p->common->key));
-}
-
-/* --- States. */
+/* --- Single records. */
 
 static enum item_state state_of(const struct request_record *r)
 {
@@ -63,10 +55,8 @@ static enum item_state state_of(const struct request_record *r)
 	return ITEM_FAILED;
 }
 
-static void adopt_record(const struct batch_survey *s, struct batch_item *item,
-			 const struct request_record *r)
+static void note_result(struct batch_item *item, const struct request_record *r)
 {
-	items_set_state(s->list, item, state_of(r));
 	item->code = (uint8_t)r->code;
 	item->revision = r->revision;
 	item->is_cut = (r->cut & REQUEST_OUT_CUT) != 0;
@@ -89,7 +79,8 @@ enum exit_code survey_judge(const struct batch_survey *s, struct batch_item *ite
 		s->on_refusal(call);
 		return EXIT_KEY_REUSED;
 	}
-	adopt_record(s, item, r);
+	items_set_state(s->list, item, state_of(r));
+	note_result(item, r);
 	*may_run = call->result == ONCE_UNDECIDED;
 	return EXIT_YES;
 }
@@ -109,32 +100,107 @@ static enum exit_code examine(struct survey_pass *p, struct batch_item *item)
 	return code;
 }
 
-/* Accept a listed record if it shows that its item is done, and otherwise have the item read. */
+/* --- Listings. */
+
+static struct batch_item *find_item(const struct survey_pass *p, const char *key)
+{
+	return items_find(p->survey->list, key + strlen(p->common->key));
+}
+
+/* Return whether this call's variables are those in p->stored. */
+static bool variables_agree(const struct survey_pass *p)
+{
+	return key_variables_agree(&p->stored, buf_span(&p->survey->template->call->variables),
+				   &(struct variable_conflict){ 0 });
+}
+
+/* Note a listed record if it shows that its item is done, and otherwise have the item read. */
 static void note_record(void *arg, const char *key, const struct request_record *r)
 {
 	struct survey_pass *p = arg;
 	const struct item_template *t = p->survey->template;
 	struct batch_item *item = find_item(p, key);
+	struct listed_item *listed;
 
 	if (item == NULL || item->state == ITEM_DONE)
 		return;
-	/* A listing lacks the hashes of the variables. */
-	item->is_examined = r->state == REQUEST_DONE && t->call->variables.size == 0 &&
-			    r->print == item_fingerprint(t, item, &p->scratch);
-	item->is_due = false;
-	if (item->is_examined)
-		adopt_record(p->survey, item, r);
+	item->is_examined = item->is_due = false;
+	if (r->state != REQUEST_DONE)
+		return;
+	if (r->print != item_fingerprint(t, item, &p->scratch) && !item_is_exempt(t, item))
+		return;
+	listed = &p->listed[item - p->survey->list->items];
+	listed->is_done = true;
+	listed->agrees = p->agrees_without_hashes || item_is_exempt(t, item);
+	listed->is_answered = r->code != 0;
+	memcpy(listed->id, r->id, sizeof(listed->id));
+	note_result(item, r);
+	p->done_count++;
+}
+
+/* Hashes with another revision are those of a later attempt. */
+static bool note_variables(void *arg, const char *key, struct span hashes, uint64_t revision)
+{
+	struct survey_pass *p = arg;
+	const struct item_template *t = p->survey->template;
+	const struct batch_item *item = find_item(p, key);
+	struct listed_item *listed =
+		item == NULL ? NULL : &p->listed[item - p->survey->list->items];
+
+	if (listed == NULL || !listed->is_done)
+		return true;
+	memcpy(p->stored.record.id, listed->id, sizeof(listed->id));
+	buf_reset(&p->stored.record.variables);
+	buf_add(&p->stored.record.variables, hashes);
+	listed->agrees =
+		revision == item->revision && (variables_agree(p) || item_is_exempt(t, item));
+	if (!key_variables_agree_on_directory(&p->stored, t->directory) &&
+	    item_is_relative_path(item))
+		listed->agrees = false;
+	return true;
+}
+
+/* List the records and their variables, and settle the items that they show to be done. */
+static enum exit_code list_records(struct survey_pass *p)
+{
+	const struct once_run *common = p->common;
+	struct item_list *list = p->survey->list;
+	enum store_result result;
+	struct err err;
+
+	once_run_init(&p->stored, common->options, common->store, common->key);
+	p->stored.exemptions = common->exemptions;
+	p->agrees_without_hashes = variables_agree(p);
+	p->listed = mem_zalloc(list->count, sizeof(p->listed[0]));
+	result = request_record_list(common->store, ONCE_RUN_KIND, common->key, note_record, p,
+				     &err);
+	if (result == STORE_DONE && p->done_count > 0)
+		result = request_record_list_part(common->store,
+						  ONCE_RUN_KIND REQUEST_PART_VARIABLES, common->key,
+						  note_variables, p, &err);
+	for (size_t i = 0; i < list->count && result == STORE_DONE; i++) {
+		if (!p->listed[i].agrees)
+			continue;
+		list->items[i].is_examined = true;
+		items_set_state(list, &list->items[i],
+				p->listed[i].is_answered ? ITEM_ANSWERED : ITEM_DONE);
+	}
+	mem_free(p->listed);
+	once_run_release(&p->stored);
+	arena_release(&p->scratch);
+	return store_report(result, &err);
 }
 
 enum exit_code survey_items(const struct batch_survey *s, bool marks_due)
 {
 	struct item_list *list = s->list;
-	struct survey_pass p = pass_of(s);
-	const bool uses_listing = list->count - list->state_counts[ITEM_DONE] > SINGLE_READS_MAX;
+	struct survey_pass p = { .survey = s,
+				 .common = &s->template->call->run,
+				 .marks_due = marks_due };
+	const size_t open_count = list->count - list->state_counts[ITEM_DONE];
+	const bool uses_listing = open_count > SURVEY_SINGLE_READS_MAX;
 	enum exit_code code = EXIT_YES;
-	struct err err;
 
-	p.marks_due = marks_due;
 	/* A new item stays as it is unless the listing has a record for it. */
 	for (struct batch_item *item = list->items; item < list->items + list->count; item++) {
 		item->is_due = marks_due && item->state == ITEM_NEW;
@@ -142,84 +208,9 @@ enum exit_code survey_items(const struct batch_survey *s, bool marks_due)
 			item->state == ITEM_DONE || (uses_listing && item->state == ITEM_NEW);
 	}
 	if (uses_listing)
-		code = store_report(request_record_list(p.common->store, ONCE_RUN_KIND,
-							p.common->key, note_record, &p, &err),
-				    &err);
+		code = list_records(&p);
 	for (size_t i = 0; i < list->count && code == EXIT_YES; i++)
 		if (!list->items[i].is_examined)
 			code = examine(&p, &list->items[i]);
-	arena_release(&p.scratch);
-	return code;
-}
-
-/* --- Output. */
-
-static bool needs_replay(const struct batch_item *item)
-{
-	return item->state == ITEM_DONE && !item->is_printed;
-}
-
-static void write_output(struct survey_pass *p)
-{
-	if (p->output_error == 0)
-		p->output_error = fd_write(STDOUT_FILENO, buf_span(&p->output));
-	buf_reset(&p->output);
-}
-
-static void print(struct survey_pass *p, struct batch_item *item, struct span output)
-{
-	const size_t piece_bytes = 1 << 16;
-
-	item->is_printed = true;
-	buf_add(&p->output, output);
-	if (p->output.size >= piece_bytes)
-		write_output(p);
-}
-
-/* An output with another revision may be that of a later attempt, and is left to replay_one. */
-static void note_output(void *arg, const char *key, struct span output, uint64_t revision)
-{
-	struct batch_item *item = find_item(arg, key);
-
-	if (item != NULL && needs_replay(item) && item->revision == revision)
-		print(arg, item, output);
-}
-
-static enum exit_code replay_one(struct survey_pass *p, struct batch_item *item)
-{
-	struct once_call call;
-	enum exit_code code;
-	bool may_run;
-
-	item_open_call(p->survey->template, item, &call);
-	code = run_store_read(&call.run, /* wants_output */ true);
-	if (code == EXIT_YES)
-		code = survey_judge(p->survey, item, &call, &may_run);
-	if (code == EXIT_YES && item->state == ITEM_DONE) /* it may have been forgotten meanwhile */
-		print(p, item, buf_span(&call.run.record.out));
-	once_run_release(&call.run);
-	return code;
-}
-
-enum exit_code survey_replay(const struct batch_survey *s)
-{
-	struct item_list *list = s->list;
-	struct survey_pass p = pass_of(s);
-	enum exit_code code = EXIT_YES;
-	size_t count = 0;
-
-	for (size_t i = 0; i < list->count; i++)
-		count += needs_replay(&list->items[i]) ? 1 : 0;
-	/* If the listing fails, as after a compaction, the single reads go on or report why. */
-	if (count > SINGLE_READS_MAX)
-		(void)request_record_list_output(p.common->store, ONCE_RUN_KIND, p.common->key,
-						 note_output, &p, &(struct err){ 0 });
-	for (size_t i = 0; i < list->count && code == EXIT_YES; i++)
-		if (needs_replay(&list->items[i]))
-			code = replay_one(&p, &list->items[i]);
-	write_output(&p);
-	buf_release(&p.output);
-	if (p.output_error < 0 && p.output_error != -EPIPE) /* as after head(1) */
-		return command_report_errno(p.common->key, "cannot write output", p.output_error);
 	return code;
 }

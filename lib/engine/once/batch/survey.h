@@ -1,11 +1,14 @@
 /*
- * Finds out from the store which items of a batch are done, and replays their output. These
- * functions block, so no item may be running. They log any failure, and return an exit status.
+ * Finds out from the store which items of a batch are done. These functions log any failure, and
+ * return an exit status.
  */
 #ifndef ENGINE_ONCE_BATCH_SURVEY_H
 #define ENGINE_ONCE_BATCH_SURVEY_H
 
 #include "engine/once/batch/items.h"
+
+/* Up to this many items are read one by one, because the prefix may have many more keys. */
+static constexpr size_t SURVEY_SINGLE_READS_MAX = 32;
 
 struct batch_survey {
 	struct item_list *list;
@@ -23,14 +26,8 @@ enum exit_code survey_judge(const struct batch_survey *s, struct batch_item *ite
 
 /*
  * Update every item that is not done. With marks_due, also set is_due for those that this call
- * should run or wait for.
+ * should run or wait for. This blocks, so no item may be running.
  */
 enum exit_code survey_items(const struct batch_survey *s, bool marks_due);
-
-/*
- * Write the stored output of the done items that have not been printed to standard output. An
- * incomplete one is written too, and is not reported here.
- */
-enum exit_code survey_replay(const struct batch_survey *s);
 
 #endif

@@ -1,0 +1,35 @@
+/*
+ * Decides where the standard output of a batch's items goes, and delivers the stored output of the
+ * items that other calls have run.
+ */
+#ifndef ENGINE_ONCE_BATCH_REPLAY_H
+#define ENGINE_ONCE_BATCH_REPLAY_H
+
+#include "engine/once/batch/output_dir.h"
+#include "engine/once/batch/survey.h"
+
+enum batch_sink : uint8_t {
+	SINK_NEW_OUTPUT, /* a log, or a file that is open for appending; it gets no replay */
+	SINK_EMPTIED_LOG, /* as after ">FILE 2>&1"; it gets even a replay that is cut */
+	SINK_DATA, /* a pipe or another file; it gets each replay that is whole */
+	SINK_DIRECTORY /* --output-dir */
+};
+
+struct batch_output {
+	enum batch_sink sink;
+	struct output_dir directory; /* for SINK_DIRECTORY */
+	bool has_labels;
+	bool has_left_out; /* result: SINK_NEW_OUTPUT has not got the output of some done item */
+};
+
+/* Classify standard output. Call this before any message, which might fill an emptied log. */
+enum batch_sink replay_sink_of_stdout(void);
+
+/*
+ * Deliver the stored output of each done item whose delivery is DELIVERY_PENDING, as far as the
+ * sink takes it. This blocks, so no item may be running. Log any failure, and return the exit
+ * status. Output that is not stored whole is no failure here; its item gets DELIVERY_LOST.
+ */
+enum exit_code replay_items(const struct batch_survey *s, struct batch_output *output);
+
+#endif
