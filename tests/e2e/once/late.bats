@@ -217,6 +217,22 @@ start_delayed()
 	effects_are b
 }
 
+@test "late: the write of a result is repeated until the wait ends, if no response arrives" {
+	use_proxy
+	late_rule hold '"value":"done' 0 7
+	run -0 once --wait 1h k -- act k
+	assert_output_has 'waiting for the store'
+	late_deliver
+	late_rule lose '"value":"done' 0 7
+	once --keep-for 1h expiring -- act expiring
+	once k -- act k
+	once --keep-for 1h expiring -- act expiring
+	effects_are k expiring
+	late_rule hold '"value":"done' 0 100000
+	run -120 once --no-wait impatient -- true
+	assert_output_has 'could not be stored'
+}
+
 @test "late: a call does not exit with 69 after an attempt has run" {
 	use_proxy
 	late_rule refuse '"request_put".*"value":"running' 1 100000
