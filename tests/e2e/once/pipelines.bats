@@ -19,24 +19,27 @@ load ../../lib/runbook
 			[[ $stderr != *'--max-out 0'* ]]
 		done
 		run -74 sh -c "once -q --max-out $size $size -- seq 5000 >file"
+		run -74 sh -c "once -q --max-out $size $size -- seq 5000 >>file"
+		[ ! -s file ]
 	done
 }
 
 @test "once: a log need not be stored" {
 	for size in 0 0 1K 1K; do
 		once -q --max-out $size null$size -- seq 5000 >/dev/null
-		once -q --max-out $size appended$size -- seq 5000 >>log
-		once -q --max-out $size merged$size -- seq 5000 >merged 2>&1
+		once -q --max-out $size merged$size -- seq 5000 >>"log$size" 2>&1
 		once -q --max-out $size silent$size -- true | cat
-		run -1 grep once merged
 	done 2>errors
 	[ ! -s errors ]
+	run -1 grep once log0
+	assert_equal "$(grep -c 'once.*stored output is truncated' log1K)" 1
 }
 
 @test "once: a quiet replay of a runbook reports that a pipe gets none of its output" {
 	once -q r -- once step a -- echo data
 	run -0 --separate-stderr once -q r -- once step a -- echo data
 	assert_stderr_has 'nothing ran'
+	assert_equal "$(once -q r -- once step a -- echo data 2>&1 >>log)" ''
 	run -0 once -q r -- once step a -- echo data
 	assert_output_is ''
 }
@@ -68,9 +71,9 @@ load ../../lib/runbook
 		s,-- backup$,-c "seq 5 | gzip >day.gz; echo log",
 		s/^30 1 .* -- once /once /p' >line
 	for _ in first second; do
-		run -0 --separate-stderr sh line
+		run -0 sh line # cron gives both streams one pipe
 		zcat day.gz | cmp - <(seq 5)
-		[ "$output$stderr" = '' ]
+		assert_output_is ''
 	done
 }
 

@@ -53,6 +53,15 @@ load ../../lib/runbook
 	assert_status 74
 }
 
+@test "--silent: a job under hbmon run stays silent" {
+	local job=(hbmon run --spool spool --to "127.0.0.1:$(free_port)" backup --
+		once -Q backup -c 'echo chatter; echo chatter >&2')
+
+	run -0 "${job[@]}"
+	[[ $output != *chatter* ]]
+	once show backup | grep chatter
+}
+
 @test "--silent: a failure is reported although TMPDIR is full" {
 	mkdir small
 	set -- unshare -rm sh -c 'mount -t tmpfs -o size=4k none small &&
