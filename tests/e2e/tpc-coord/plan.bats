@@ -120,7 +120,19 @@ named()
 	[ ! -e log ]
 }
 
-@test "tpc-coord plan: a parameter that nothing can use gets a warning" {
+@test "tpc-coord plan: a declared parameter that nothing uses is refused" {
+	sqlite3 db 'create table t(note text)'
+	printf ":note text\ndb sqlite:db\n\tinsert into t values (':note');\n" >plan
+	run_tool tpc-coord run --log log -v note=paid plan
+	assert_status 65
+	assert_stderr_has 'plan: no participant uses the parameter note'
+	assert_stderr_has 'outside quotes'
+	sed -i "s/':note'/:note/" plan
+	tpc-coord run --log log -v note=paid -v spare=1 plan
+	assert_equal "$(sqlite3 db 'select note from t')" paid
+}
+
+@test "tpc-coord plan: an undeclared parameter that nothing can use gets a warning" {
 	printf ":used text\ndb sqlite:missing\n\tselect :used, ':quoted';\n" >plan
 	run_tool tpc-coord run --log log -v used=1 -v quoted=2 plan
 	[[ $stderr == *"uses the parameter quoted"* && $stderr != *"parameter used"* ]]

@@ -35,6 +35,14 @@ static int no_value(struct span name, struct err *err)
 			      "check the names given with -v");
 }
 
+static void describe_unused(const struct txn_plan *plan, struct span name, struct err *err)
+{
+	(void)err_set_hinted(err, -EBADMSG,
+			     ERR_TEXT("%s: no participant uses the parameter %.*s", plan->path,
+				      (int)name.len, name.data),
+			     ":NAME is recognized only in inline SQL, outside quotes and comments");
+}
+
 static bool is_name(const void *arg, struct span name)
 {
 	(void)arg; /* names without a value count too */
@@ -135,13 +143,19 @@ int plan_check(const struct txn_plan *plan, bool is_interactive, struct txn_para
 	for (uint32_t i = 0; i < plan->count; i++)
 		if (check_references(plan, i, *parameters, is_used, r == 0 ? err : NULL) < 0)
 			r = -EBADMSG;
-	for (size_t i = 0; !is_interactive && i < parameters->count; i++)
-		if (!is_used[i])
-			log_warning_hint(LOG_TEXT("%s: no participant uses the parameter %.*s",
-						  plan->path, (int)parameters->items[i].name.len,
-						  parameters->items[i].name.data),
-					 ":NAME is recognized only in inline SQL, outside quotes "
-					 "and comments");
+	for (size_t i = 0; !is_interactive && i < parameters->count; i++) {
+		const struct txn_parameter *parameter = &parameters->items[i];
+		struct err why;
+
+		if (is_used[i])
+			continue;
+		describe_unused(plan, parameter->name, &why);
+		/* A script may pass a spare value, but a declaration shows that the plan needs it. */
+		if (r == 0 && parameter->type != TXN_PARAMETER_UNDECLARED)
+			r = err_copy(err, -EBADMSG, &why);
+		else
+			log_warning_hint(why.text, "%s", why.hint);
+	}
 	/* Every declared parameter needs a value, unless later work can still supply it. */
 	for (size_t i = 0; r == 0 && !is_interactive && i < plan->declarations.count; i++)
 		if (txn_parameters_find(*parameters, plan->declarations.items[i].name) == NULL)
