@@ -258,7 +258,7 @@ static enum exit_code claim_name(struct name_claim *claim, const struct client_c
 	if (code != EXIT_YES)
 		return code;
 	if (!is_needed) /* the server has --store */
-		return name_claim_check_unowned(NULL, c->log, c->gid);
+		return name_claim_check_unowned(NULL, NULL, c->log, c->gid);
 	return name_claim_acquire(claim, c->log, c->gid, retain_ms);
 }
 

@@ -6,14 +6,19 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
+#include "base/mem.h"
+#include "base/shell_quote.h"
 #include "client/open/options.h"
 #include "client/open/store_url.h"
 #include "client/recipes/decision.h"
 #include "client/recipes/name_owner.h"
+#include "client/store_loss.h"
 #include "log_identity.h"
 #include "os/log.h"
+#include "report.h"
 
 #include "base/banned.h"
 
@@ -40,16 +45,29 @@ static const struct store_options store_defaults = { .timeout_ms = STORE_DEFAULT
 						     .prefers_configured = true,
 						     .standard = STORE_DEFAULT_LOCAL };
 
-/* Return 1 if a shared store is configured, 0 if not, or a negative errno. */
-static int has_shared_store(struct err *err)
+int name_claim_find_store(char **url_out, struct err *err)
 {
 	struct store_choice choice;
 	int r = store_options_choose(&choice, &store_defaults, err);
 
+	*url_out = NULL;
 	if (r < 0)
 		return r;
-	r = !store_url_is_local(choice.url) && !store_url_is_kubernetes(choice.url);
+	if (!store_url_is_local(choice.url) && !store_url_is_kubernetes(choice.url))
+		*url_out = mem_copy(choice.url, strlen(choice.url));
 	store_choice_release(&choice);
+	return 0;
+}
+
+/* Return 1 if a shared store is configured, 0 if not, or a negative errno. */
+static int has_shared_store(struct err *err)
+{
+	char *url;
+	int r = name_claim_find_store(&url, err);
+
+	if (url != NULL)
+		r = 1;
+	mem_free(url);
 	return r;
 }
 
@@ -159,34 +177,63 @@ static int read_claimant(struct claimant *c, const struct log_directory *d, cons
 	return r;
 }
 
-/* Report that the log with the description `other` owns the name. */
-static enum exit_code refuse_owned(const struct log_directory *d, const struct name_owner *claimant,
-				   struct span other)
+static enum exit_code refuse_committed(const char *gid)
 {
-	const char *text = LOG_TEXT("%s: this name belongs to %.*s", claimant->gid, (int)other.len,
-				    other.data);
-
-	if (committed_until_ms(d, claimant->gid) != 0)
-		log_error("%s: this name belongs to a committed transaction", claimant->gid);
-	else if (span_equal(other, span_str(claimant->description)))
-		log_error_hint(
-			LOG_TEXT("%s, but that path now has another log or an old copy", text),
-			"the transaction may have committed; repeat the command with the "
-			"original log; if that is lost, see DAMAGED LOGS in "
-			"tpc-coord-recover(1), and use a new --id only if the participants "
-			"lack the work");
-	else
-		log_error_hint(text,
-			       "repeat the command there to finish or report the transaction; if "
-			       "each host has its own work, add the host's name to --id");
+	log_error("%s: this name belongs to a committed transaction", gid);
 	return EXIT_KEY_REUSED;
 }
 
-static enum exit_code write_claim(const struct log_directory *d, const struct name_owner *owner,
+/* Report that another log, or another copy of this one, owns the name. */
+static enum exit_code refuse_owned(const struct log_directory *d, const struct name_owner *claimant,
+				   const struct name_holder *holder, const char *store)
+{
+	const char *text =
+		LOG_TEXT("%s: this name belongs to %s", claimant->gid, holder->description);
+	const char *advice =
+		"repeat the command there to finish or report the transaction; if each "
+		"host has its own work, add the host's name to --id";
+
+	if (committed_until_ms(d, claimant->gid) != 0)
+		return refuse_committed(claimant->gid);
+	if (strcmp(holder->description, claimant->description) == 0) {
+		text = LOG_TEXT("%s, but that path now has another log or an old copy", text);
+		advice = "repeat the command with the original log";
+	}
+	if (holder->is_committed)
+		log_error_hint(text, "the transaction has committed; %s", advice);
+	else
+		log_error_hint(text,
+			       "%s; if that log is permanently lost, and you have checked that the "
+			       "participants lack the work, run tpc-coord forget%s --owner %s %s",
+			       advice, REPORT_SOURCE(NULL, store), HINT_WORD(holder->identity),
+			       HINT_OPERAND(claimant->gid));
+	return EXIT_KEY_REUSED;
+}
+
+/* Report that the store has not recorded a claim. */
+static enum exit_code refuse_unrecorded(const struct log_directory *d, const char *gid,
+					const struct store *store, enum store_result result,
+					struct err *err)
+{
+	/* A lost response leaves none of the user's work in doubt. */
+	if (result == STORE_UNKNOWN)
+		result = STORE_UNAVAILABLE;
+	if (committed_until_ms(d, gid) != 0)
+		return refuse_committed(gid);
+	if (result == STORE_UNAVAILABLE && !store_loss_is_pending(store) && err->hint[0] == '\0')
+		(void)err_hint(err, 0,
+			       "repeat the command when the store is back; only if no other host "
+			       "ever runs this name, you can do without the store by setting "
+			       "HOLDFAST_STORE=local: for this call");
+	(void)err_wrap(err, 0, "%s: cannot record the name in the store", gid);
+	return store_report(result, err);
+}
+
+/* Claim the name, and set c->gid if the store has a claim of this log afterwards. */
+static enum exit_code write_claim(struct name_claim *c, const struct name_owner *owner,
 				  uint64_t retain_ms)
 {
-	struct buf other = BUF_INIT(DESCRIPTION_BYTES + DESCRIPTION_BYTES);
-	struct decision_name stored;
+	struct name_holder holder;
 	enum store_result result;
 	struct store *store;
 	struct err err;
@@ -194,22 +241,18 @@ static enum exit_code write_claim(const struct log_directory *d, const struct na
 
 	if (code != EXIT_YES)
 		return code;
-	result = decision_read_name(store, span_str(owner->gid), &stored, &err);
-	if (result == STORE_DONE && !stored.is_claimed)
-		result = name_owner_claim(store, owner, retain_ms, &other, &err);
+	result = name_owner_claim(store, owner, retain_ms, &holder, &err);
+	c->gid = holder.kind == NAME_HOLDER_CALLER ? owner->gid : NULL;
 	if (result != STORE_DONE) {
-		(void)err_wrap(&err, 0, "%s: cannot record the name in the store", owner->gid);
-		/* A lost response leaves none of the user's work in doubt. */
-		code = store_report(result == STORE_UNKNOWN ? STORE_UNAVAILABLE : result, &err);
-	} else if (stored.is_claimed) {
+		code = refuse_unrecorded(&c->directory, owner->gid, store, result, &err);
+	} else if (holder.kind == NAME_HOLDER_STORE) {
 		log_error_hint(
 			LOG_TEXT("%s: this name belongs to a transaction with --store", owner->gid),
 			"repeat the command with --store to finish or report it");
 		code = EXIT_KEY_REUSED;
-	} else if (other.size > 0) {
-		code = refuse_owned(d, owner, buf_span(&other));
+	} else if (holder.kind == NAME_HOLDER_LOG) {
+		code = refuse_owned(&c->directory, owner, &holder, NULL);
 	}
-	buf_release(&other);
 	store_free(store);
 	return code;
 }
@@ -218,7 +261,6 @@ enum exit_code name_claim_acquire(struct name_claim *c, const char *log, const c
 				  uint64_t retain_ms)
 {
 	struct claimant claimant;
-	enum exit_code code;
 	struct err err;
 	int r = lock_claim(&c->directory, log, gid, LOCK_WAIT_MS, &err);
 
@@ -227,17 +269,32 @@ enum exit_code name_claim_acquire(struct name_claim *c, const char *log, const c
 	if (r < 0)
 		return log_directory_fail(r, &err);
 	describe_claimant(&claimant, gid);
-	code = write_claim(&c->directory, &claimant.owner, retain_ms);
-	c->gid = code == EXIT_YES ? gid : NULL;
-	return code;
+	return write_claim(c, &claimant.owner, retain_ms);
 }
 
-/* With is_required, a store that cannot be read is an error. */
-static enum exit_code check_unowned_in(struct store *store, bool is_required, const char *log,
+/*
+ * Delete a claim that a crash or an outage has left to this log, because it would keep the log's
+ * own transaction with --store from taking the name.
+ */
+static enum store_result drop_unused_claim(struct store *store, const char *log,
+					   const struct name_owner *owner, struct err *err)
+{
+	struct log_directory directory = { .dir = NULL };
+	enum store_result result = STORE_DONE;
+
+	if (lock_claim(&directory, log, owner->gid, 0, err) == 0 &&
+	    is_free(&directory, owner->gid, /* must_have_aborted */ false))
+		result = name_owner_release(store, owner, err);
+	log_directory_release(&directory);
+	return result;
+}
+
+/* url is NULL for the configured store. Only with a URL is an unreadable store an error. */
+static enum exit_code check_unowned_in(struct store *store, const char *url, const char *log,
 				       const char *gid)
 {
-	struct buf other = BUF_INIT(DESCRIPTION_BYTES + DESCRIPTION_BYTES);
 	struct log_directory directory = { .dir = NULL };
+	struct name_holder holder;
 	enum store_result result;
 	struct claimant claimant;
 	enum exit_code code = EXIT_YES;
@@ -249,29 +306,61 @@ static enum exit_code check_unowned_in(struct store *store, bool is_required, co
 	if (r != 0) {
 		code = log_directory_fail(r, &err);
 	} else {
-		result = name_owner_find_other(store, &claimant.owner, &other, &err);
-		if (other.size > 0)
-			code = refuse_owned(&directory, &claimant.owner, buf_span(&other));
-		else if (is_required)
+		result = name_owner_find_holder(store, &claimant.owner, &holder, &err);
+		if (holder.kind == NAME_HOLDER_CALLER)
+			result = drop_unused_claim(store, log, &claimant.owner, &err);
+		if (holder.kind == NAME_HOLDER_LOG)
+			code = refuse_owned(&directory, &claimant.owner, &holder, url);
+		else if (url != NULL)
 			code = store_report(result == STORE_UNKNOWN ? STORE_UNAVAILABLE : result,
 					    &err);
 	}
 	log_directory_release(&directory);
-	buf_release(&other);
 	return code;
 }
 
-enum exit_code name_claim_check_unowned(struct store *store, const char *log, const char *gid)
+enum exit_code name_claim_check_unowned(struct store *store, const char *url, const char *log,
+					const char *gid)
 {
 	enum exit_code code;
 	struct err err;
 
 	if (store != NULL)
-		return check_unowned_in(store, /* is_required */ true, log, gid);
+		return check_unowned_in(store, url, log, gid);
 	/* If the transaction has this store, an outage stops it anyway. Otherwise, it must not. */
 	if (store_open_options(&store, &store_defaults, &err) < 0)
 		return EXIT_YES;
-	code = check_unowned_in(store, /* is_required */ false, log, gid);
+	code = check_unowned_in(store, NULL, log, gid);
+	store_free(store);
+	return code;
+}
+
+enum exit_code name_claim_forget(const char *url, struct tls_options tls, const char *identity,
+				 const char *gid)
+{
+	const struct name_owner owner = { .gid = gid, .identity = span_str(identity) };
+	struct store_options options = store_defaults;
+	struct name_holder holder;
+	struct store *store;
+	enum exit_code code;
+	struct err err;
+
+	options.url = url;
+	options.tls = tls;
+	options.standard = NULL;
+	code = store_open_or_log(&store, &options);
+	if (code != EXIT_YES)
+		return code;
+	code = store_report(name_owner_find_holder(store, &owner, &holder, &err), &err);
+	if (code == EXIT_YES && holder.is_committed) {
+		log_error("%s: the transaction has committed, so its name stays taken", gid);
+		code = EXIT_NO;
+	} else if (code == EXIT_YES && holder.kind != NAME_HOLDER_CALLER) {
+		log_error("%s: the log %s does not own this name", gid, identity);
+		code = EXIT_NO_INPUT;
+	} else if (code == EXIT_YES) {
+		code = store_report(name_owner_release(store, &owner, &err), &err);
+	}
 	store_free(store);
 	return code;
 }
@@ -348,41 +437,39 @@ void name_claim_note_commit(const char *log, const char *gid)
 	log_directory_release(&directory);
 }
 
-/* Return whether no other log owns a name that this one has freed. If not, log why. */
+/* Return whether a name that this log has freed has no other holder. If not, log why. */
 static bool has_no_other_owner(const struct log_directory *d, const char *gid)
 {
+	struct name_holder holder = { .kind = NAME_HOLDER_NONE };
+	enum store_result result = STORE_UNAVAILABLE;
 	struct claimant claimant;
-	struct buf other = BUF_INIT(DESCRIPTION_BYTES + DESCRIPTION_BYTES);
-	struct decision_name stored = { .is_claimed = false };
 	struct store *store;
 	struct err err;
-	int r = open_as_claimant(&store, &claimant, d, gid, &err);
-	bool is_confirmed;
 
-	if (r == 0) {
-		if (name_owner_find_other(store, &claimant.owner, &other, &err) != STORE_DONE ||
-		    decision_read_name(store, span_str(gid), &stored, &err) != STORE_DONE)
-			r = -EIO;
+	if (open_as_claimant(&store, &claimant, d, gid, &err) == 0) {
+		result = name_owner_find_holder(store, &claimant.owner, &holder, &err);
+		if (result == STORE_DONE)
+			result = decision_check_names_complete(store, &err);
 		store_free(store);
 	}
-	is_confirmed = r == 0 && other.size == 0 && !stored.is_claimed;
-	if (r < 0)
-		log_error_cause(&err,
-				"%s: this host's attempt has aborted, but cannot look up the name "
-				"in the store",
-				gid);
-	else if (stored.is_claimed)
+	if (holder.kind == NAME_HOLDER_STORE)
 		log_error_hint(LOG_TEXT("%s: this host's attempt has aborted, but the name now "
 					"belongs to a transaction with --store",
 					gid),
 			       "run tpc-coord outcome --store with the URL of the store");
-	else if (!is_confirmed)
+	else if (holder.kind == NAME_HOLDER_LOG)
 		log_error_hint(LOG_TEXT("%s: this host's attempt has aborted, but the name now "
 					"belongs to %s",
-					gid, other.data),
+					gid, holder.description),
 			       "run tpc-coord outcome there");
-	buf_release(&other);
-	return is_confirmed;
+	else if (result != STORE_DONE)
+		log_error_cause(&err,
+				"%s: this host's attempt has aborted, but cannot look up the name "
+				"in the store",
+				gid);
+	else
+		return true;
+	return false;
 }
 
 bool name_claim_confirm_abort(const char *log, const char *gid)

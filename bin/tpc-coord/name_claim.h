@@ -15,12 +15,19 @@
 #include "base/exit.h"
 #include "client/store.h"
 #include "engine/tpc-coord/log/log_directory.h"
+#include "net/tls/tls_options.h"
 
 /* The members are private. A zeroed struct can be released. */
 struct name_claim {
 	struct log_directory directory;
 	const char *gid; /* NULL unless the name has been claimed */
 };
+
+/*
+ * Set *url_out to the URL of the configured store if other hosts share it, and otherwise to NULL.
+ * The caller frees it. Return 0, or a negative errno for store_open_exit.
+ */
+[[nodiscard]] int name_claim_find_store(char **url_out, struct err *err);
 
 /*
  * Set *is_needed_out to whether a store that other hosts share is configured. Return EXIT_YES, or
@@ -38,11 +45,20 @@ enum exit_code name_claim_acquire(struct name_claim *c, const char *log, const c
 				  uint64_t retain_ms);
 
 /*
- * Before a transaction with --store takes a name, check that no log owns it in `store` (NULL: the
- * configured one, if it answers). Return EXIT_YES, or log an error and return a status as
- * name_claim_acquire does.
+ * Before a transaction with --store takes a name, check that no log owns it in `store`, whose URL
+ * is `url`. If both are NULL, use the configured store, provided that it answers. Return EXIT_YES,
+ * or log an error and return a status as name_claim_acquire does.
  */
-enum exit_code name_claim_check_unowned(struct store *store, const char *log, const char *gid);
+enum exit_code name_claim_check_unowned(struct store *store, const char *url, const char *log,
+					const char *gid);
+
+/*
+ * Free a name that the lost log with this identity owns in the store at `url` (NULL: the configured
+ * one). Return EXIT_YES, or log an error and return EXIT_NO if the name is marked as committed,
+ * EXIT_NO_INPUT if that log does not own it, or the status of a failure.
+ */
+enum exit_code name_claim_forget(const char *url, struct tls_options tls, const char *identity,
+				 const char *gid);
 
 /*
  * Release the local lock. First mark the claim if the name is committed, or with may_be_free,

@@ -110,10 +110,10 @@ static enum store_result await_end(struct store *store, const struct branch_id *
 			struct buf copy = BUF_INIT(TXN_DESCRIPTION_BYTES);
 			struct decision_txn txn = { .coordinator = id->coordinator };
 
-			/* Copy the description, because decision_make overwrites the record. */
+			/* Copy the description, because the record is about to be overwritten. */
 			buf_add(&copy, buf_span(&record->description));
 			txn.description = buf_span(&copy);
-			result = decision_make(store, &txn, /* wants_commit */ false, record, err);
+			result = decision_presume_abort(store, &txn, record, err);
 			buf_release(&copy);
 			return result;
 		}
@@ -244,6 +244,13 @@ static enum exit_code report_record(const struct store_query_name *q,
 						       .is_json = q->is_json };
 	char id[BRANCH_ID_BYTES + 1];
 
+	if (record->awaits_operator) {
+		struct err err;
+
+		decision_store_ask_operator(q->url, span_str(q->gid), &err);
+		log_error_cause(&err, "%s: the store", q->gid);
+		return EXIT_UNAVAILABLE;
+	}
 	if (!record->is_decided && record->is_unfinished) {
 		log_error("%s: another host is running this transaction", q->gid);
 		return EXIT_RETRY;
@@ -329,6 +336,8 @@ static enum store_result find_owner(struct store *store, const struct store_quer
 			result = await_end(store, &name->id, should_wait ? end_ms - now_ms : 0,
 					   record, err);
 		}
+		if (record->awaits_operator)
+			return result;
 		/* Its coordinator is presumed lost, so finish its abort here. */
 		if (result == STORE_DONE && is_overdue(record) && !record->outcome.is_commit) {
 			roll_back(query, &name->id);
@@ -339,6 +348,21 @@ static enum store_result find_owner(struct store *store, const struct store_quer
 		/* The holder has not committed, and may have released the name, so look again. */
 		branch_id_write_transaction(&name->id, previous_holder);
 	}
+}
+
+/* Check that the caller may go on with a name that no other transaction holds in the store. */
+static enum exit_code check_free_name(struct store *store, const struct store_query_name *q)
+{
+	/* Otherwise, the caller only reports an attempt of its log. */
+	const bool takes_name = q->own_id[0] == '\0' || q->is_own_released;
+	enum exit_code code = name_claim_check_unowned(store, q->url, q->log, q->gid);
+	struct err err;
+
+	if (code != EXIT_YES || !takes_name ||
+	    decision_check_names_complete(store, &err) == STORE_DONE)
+		return code;
+	log_error_cause(&err, "%s", q->gid);
+	return EXIT_UNAVAILABLE;
 }
 
 bool store_query_report_name(const struct store_query_name *q, struct out *out,
@@ -353,7 +377,7 @@ bool store_query_report_name(const struct store_query_name *q, struct out *out,
 	if (store != NULL)
 		result = find_owner(store, q, &name, &record, &err);
 	if (result == STORE_DONE && !name.is_claimed) {
-		*code_out = name_claim_check_unowned(store, q->log, q->gid);
+		*code_out = check_free_name(store, q);
 		decision_record_release(&record);
 		store_free(store);
 		return *code_out != EXIT_YES;

@@ -54,7 +54,8 @@ struct store_query_name {
  * and set *code_out to the status of the outcome (report.h), or log an error and set it to:
  * - EXIT_KEY_REUSED if the transaction has a different plan, or another log owns the name;
  * - EXIT_RETRY if it is still undecided after timeout_ms;
- * - EXIT_DENIED or EXIT_UNAVAILABLE if the store cannot be read.
+ * - EXIT_DENIED or EXIT_UNAVAILABLE if the store cannot be read;
+ * - EXIT_UNAVAILABLE if a loss is pending, and the caller would take the name, or abort its holder.
  */
 bool store_query_report_name(const struct store_query_name *q, struct out *out,
 			     enum exit_code *code_out);

@@ -18,7 +18,8 @@ enum {
 
 /*
  * A store adds latency, so it must be requested explicitly. HOLDFAST_STORE and the configuration
- * file do not enable it; their store only records the owner of a name (name_claim.h).
+ * file do not enable it; their store only records the owner of a name (name_claim.h), and is
+ * searched by recovery (recovery/recover_pass.h).
  */
 #define STORE_OPTION(config, reloadable) \
 	OPT_TEXT("store", 's', config, store, "URL", \

@@ -39,13 +39,20 @@ static void on_timeout(void *arg)
 		start_grace_period(w);
 }
 
+/* Return whether a restored transaction cannot get its decision from the store. */
+static bool needs_operator(const struct transaction *t)
+{
+	return transaction_has_expired(t) ||
+	       (transaction_is_stopped_by_loss(t) && transaction_protocol(t) == NULL);
+}
+
 void wait_notify(struct wait_context *w)
 {
 	const struct transaction *t = w->transaction;
 
 	if (w->end == NULL)
 		return; /* wait_for_transaction is not running */
-	if (!transaction_is_ended(t) && !transaction_has_expired(t))
+	if (!transaction_is_ended(t) && !needs_operator(t))
 		return;
 	/* The transaction can get no further. Busy restored transactions get a grace period. */
 	if (!session_is_busy(w->session))

@@ -47,8 +47,8 @@ static enum exit_code report_from_store(const struct outcome_config *c, const ch
 					const char *gid, const struct txn_entry *logged,
 					struct out *out)
 {
-	bool log_has_outcome =
-		logged != NULL && (logged->is_ended || logged->last == TXN_RECORD_COMMIT);
+	bool log_has_commit = logged != NULL && logged->last == TXN_RECORD_COMMIT;
+	bool log_has_outcome = log_has_commit || (logged != NULL && logged->is_ended);
 	bool may_have_expired =
 		logged != NULL && txn_entry_may_have_expired(logged, clock_wall_ms());
 	struct stored_transaction *t;
@@ -57,6 +57,12 @@ static enum exit_code report_from_store(const struct outcome_config *c, const ch
 
 	if (code == EXIT_YES)
 		code = store_view_find(&view, gid, &t);
+	/* The store may have lost the decision, or even the name. */
+	if (code == EXIT_YES && !t->record.is_decided && log_has_commit)
+		code = EXIT_NO_INPUT;
+	else if (code == EXIT_NO_INPUT && !log_has_commit &&
+		 decision_check_names_complete(view.store, &view.err) != STORE_DONE)
+		code = EXIT_UNAVAILABLE;
 	if (code == EXIT_YES)
 		code = store_query_report(span_str(gid), &t->record, c->is_json, out);
 	else if (code == EXIT_NO_INPUT && log_has_outcome)

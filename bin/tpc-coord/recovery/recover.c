@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "base/mem.h"
 #include "client/open/store_open.h"
 #include "daemon/hangup.h"
 #include "daemon/run.h"
@@ -78,14 +79,15 @@ static enum exit_code recover(struct daemon_settings *settings, struct tls_expir
 
 		hangup_unblock(); /* this is no daemon, so SIGHUP is not a request to reload */
 		code = recover_run_pass(&pass);
-		warn_not_due(&pass.state, c->store);
+		warn_not_due(&pass.state, pass.store);
 		/* Some transactions of other hosts are not overdue yet, and need a later pass. */
 		if (code == EXIT_YES && pass.state.not_due > 0)
 			code = EXIT_RETRY;
 		if (pass.state.taken_over.mixed > 0)
 			log_warning_hint(LOG_TEXT("the store has heuristic outcomes: %" PRIu64,
 						  pass.state.taken_over.mixed),
-					 "run tpc-coord list%s", REPORT_SOURCE(NULL, c->store));
+					 "run tpc-coord list%s", REPORT_SOURCE(NULL, pass.store));
+		mem_free(pass.store);
 	} else {
 		code = recover_service_run(
 			&(struct recover_service_config){ .settings = settings,

@@ -1,6 +1,9 @@
 /*
  * Runs one round of recovery (a "pass") and prints its results. `tpc-coord recover` runs a single
  * pass, and the daemon `tpc-coord recover --every` repeats it.
+ *
+ * A list of participants (allow_list.h) serves only transactions with --store. If the host has one,
+ * a pass without --store therefore also recovers the configured store, provided that it is shared.
  */
 #ifndef TPC_COORD_RECOVERY_RECOVER_PASS_H
 #define TPC_COORD_RECOVERY_RECOVER_PASS_H
@@ -23,6 +26,7 @@ struct recover_pass {
 	int stop_fd; /* see struct resolve_in_doubt_options */
 	struct out *out;
 	struct resolve_in_doubt_state state;
+	char *store; /* URL of the store that the latest pass used, or NULL; the caller frees it */
 	uint64_t recovered[TRANSACTION_UNKNOWN + 1]; /* finished transactions, by outcome */
 	struct buf freed_names; /* private: by the rollbacks of this pass, separated by spaces */
 };

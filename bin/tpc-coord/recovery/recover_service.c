@@ -65,7 +65,7 @@ static void *run_job(void *arg)
 	job->has_output_failed = out_flush(job->pass.out) < 0;
 	job->backlog = job->pass.state.taken_over;
 	if (job->config.daemon.metrics != NULL)
-		backlog_add_directory(&job->backlog, job->pass.directory->dir, job->config.store);
+		backlog_add_directory(&job->backlog, job->pass.directory->dir, job->pass.store);
 	(void)eventfd_write(job->done_fd, 1); /* the counter cannot overflow */
 	return NULL;
 }
@@ -246,6 +246,7 @@ enum exit_code recover_service_run(const struct recover_service_config *config)
 						    .apply = reload,
 						    .log = &s.log });
 	}
+	mem_free(s.job.pass.store);
 	metrics_server_free(s.metrics_server);
 	loop_poll_free(s.done);
 	loop_timer_free(s.next_pass);

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/num.h"
@@ -25,7 +26,10 @@ enum {
 /* The record of a name, as it was last read. */
 struct record {
 	struct buf key;
-	struct buf value; /* empty if the name is free */
+	struct buf value; /* empty if no log owns the name */
+	uint64_t lease;
+	struct buf stored_key; /* under which a transaction of the store would hold the name */
+	bool is_stored; /* that key exists */
 	struct kv_reply reply;
 };
 
@@ -33,13 +37,17 @@ static void record_init(struct record *r, const char *gid)
 {
 	buf_init(&r->key, LIMIT_KV_KEY_BYTES);
 	buf_init(&r->value, VALUE_BYTES);
+	buf_init(&r->stored_key, LIMIT_KV_KEY_BYTES);
+	r->is_stored = false;
 	kv_reply_init(&r->reply);
-	buf_addf(&r->key, "holdfast/tpc/owner/%s", gid);
+	buf_addf(&r->key, DECISION_OWNER_PREFIX "%s", gid);
+	buf_addf(&r->stored_key, DECISION_NAME_PREFIX "%s", gid);
 }
 
 static void record_release(struct record *r)
 {
 	kv_reply_release(&r->reply);
+	buf_release(&r->stored_key);
 	buf_release(&r->value);
 	buf_release(&r->key);
 }
@@ -74,57 +82,134 @@ static bool is_committed(const struct record *r)
 	       clock_wall_ms() < until_ms;
 }
 
+static enum name_holder_kind holder_kind(const struct record *r, const struct name_owner *owner)
+{
+	if (r->is_stored)
+		return NAME_HOLDER_STORE;
+	if (r->value.size == 0)
+		return NAME_HOLDER_NONE;
+	return is_owned_by(r, owner) && !is_committed(r) ? NAME_HOLDER_CALLER : NAME_HOLDER_LOG;
+}
+
 /* Return whether the name is closed to a log that has no commit of it. */
 static bool is_taken(const struct record *r, const struct name_owner *owner)
 {
-	return r->value.size > 0 && (!is_owned_by(r, owner) || is_committed(r));
+	const enum name_holder_kind kind = holder_kind(r, owner);
+
+	return kind == NAME_HOLDER_LOG || kind == NAME_HOLDER_STORE;
 }
 
-/* Apply `change`, which may be NULL, if the record is still as it was read. Then read it again. */
+static void describe_holder(const struct record *r, const struct name_owner *owner,
+			    struct name_holder *out)
+{
+	struct fields fields = fields_of(r);
+
+	*out = (struct name_holder){ .kind = holder_kind(r, owner),
+				     .is_committed = is_committed(r) };
+	if (r->value.size == 0)
+		return;
+	if (fields.description.len == 0)
+		fields.description = SPAN_LITERAL("another log");
+	(void)snprintf(out->identity, sizeof(out->identity), "%.*s", (int)fields.identity.len,
+		       fields.identity.data);
+	(void)snprintf(out->description, sizeof(out->description), "%.*s",
+		       (int)fields.description.len, fields.description.data);
+}
+
+static struct kv_compare absence_of(const struct buf *key)
+{
+	return (struct kv_compare){ .keys.key = buf_span(key), .target = KV_COMPARE_CREATE };
+}
+
+static void add_reads(struct kv_program *p, const struct record *r)
+{
+	kv_program_add_op(
+		p, (struct kv_op){ .type = KV_OP_RANGE, .range.keys.key = buf_span(&r->key) });
+	kv_program_add_op(p, (struct kv_op){ .type = KV_OP_RANGE,
+					     .range.keys.key = buf_span(&r->stored_key) });
+}
+
+/* Add a change that requires an unchanged record and, if it is a write, no other holder. */
+static void add_change(struct kv_program *p, const struct record *r, const struct kv_op *change)
+{
+	const struct kv_compare unchanged = { .keys.key = buf_span(&r->key),
+					      .target = KV_COMPARE_VALUE,
+					      .value = buf_span(&r->value) };
+	const bool is_put = change->type == KV_OP_PUT;
+
+	kv_program_add_op(p, (struct kv_op){ .type = KV_OP_TXN,
+					     .txn = { .compare_count = is_put ? 2 : 1,
+						      .success_count = 1 } });
+	kv_program_add_compare(p, r->value.size == 0 ? absence_of(&r->key) : unchanged);
+	if (is_put)
+		kv_program_add_compare(p, absence_of(&r->stored_key));
+	kv_program_add_op(p, *change);
+}
+
+/* Apply `change`, which may be NULL, as add_change describes. Then read the record again. */
 static enum store_result update(struct store *s, struct record *r, const struct kv_op *change,
 				struct err *err)
 {
-	const struct span key = buf_span(&r->key);
-	const struct kv_compare absent = { .keys.key = key, .target = KV_COMPARE_CREATE };
-	const struct kv_compare unchanged = { .keys.key = key,
-					      .target = KV_COMPARE_VALUE,
-					      .value = buf_span(&r->value) };
-	const struct kv_op get = { .type = KV_OP_RANGE, .range.keys.key = key };
-	const struct kv_txn txn = { .compare_count = 1, .success_count = 2, .failure_count = 1 };
 	struct kv_program p = { 0 };
 	enum store_result result;
 
-	if (change != NULL) {
-		kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN, .txn = txn });
-		kv_program_add_compare(&p, r->value.size == 0 ? absent : unchanged);
-		kv_program_add_op(&p, *change);
-		kv_program_add_op(&p, get);
-	}
-	kv_program_add_op(&p, get);
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN,
+					      .txn.success_count = change != NULL ? 3 : 2 });
+	if (change != NULL)
+		add_change(&p, r, change);
+	add_reads(&p, r);
 	result = store_run_idempotent(s, &p, &r->reply, NULL, err);
 	kv_program_release(&p);
 	if (result != STORE_DONE)
 		return result;
 	buf_reset(&r->value);
-	if (r->reply.item_count > 0)
-		buf_add(&r->value, r->reply.items[0].value);
+	r->is_stored = false;
+	for (size_t i = 0; i < r->reply.item_count; i++) {
+		const struct kv_item *item = &r->reply.items[i];
+
+		if (span_equal(item->key, buf_span(&r->key))) {
+			buf_add(&r->value, item->value);
+			r->lease = item->lease;
+		} else {
+			r->is_stored = true;
+		}
+	}
 	return result;
 }
 
-static void describe_owner(const struct record *r, struct buf *out)
+/* Write a claim with this value, until the record has it or the name turns out to be taken. */
+static enum store_result write_claim(struct store *s, struct record *r,
+				     const struct name_owner *owner, struct span value,
+				     uint64_t retain_ms, struct err *err)
 {
-	const struct span description = fields_of(r).description;
+	struct kv_op put = { .type = KV_OP_PUT,
+			     .put = { .key = buf_span(&r->key), .value = value } };
+	enum store_result result = STORE_DONE;
 
-	buf_add(out, description.len > 0 ? description : SPAN_LITERAL("another log"));
+	/* Try again if the record has changed, or if the lease is full or revoked. */
+	for (int i = 0; i < CLAIM_ATTEMPTS; i++) {
+		result = decision_find_lease(s, retain_ms, /* needs_new */ result == STORE_REFUSED,
+					     &put.put.lease, err);
+		if (result == STORE_DONE)
+			result = update(s, r, &put, err);
+		if (result == STORE_REFUSED)
+			continue;
+		if (result != STORE_DONE || is_taken(r, owner))
+			return result;
+		if (span_equal(buf_span(&r->value), value))
+			return decision_check_names_complete(s, err);
+	}
+	if (result != STORE_DONE)
+		return result;
+	(void)err_set(err, -EAGAIN, "its record keeps changing");
+	return STORE_UNAVAILABLE;
 }
 
 enum store_result name_owner_claim(struct store *s, const struct name_owner *owner,
-				   uint64_t retain_ms, struct buf *other, struct err *err)
+				   uint64_t retain_ms, struct name_holder *out, struct err *err)
 {
 	struct buf value = BUF_INIT(VALUE_BYTES);
-	struct kv_op put = { .type = KV_OP_PUT };
-	enum store_result result = STORE_DONE;
-	bool is_settled = false;
+	enum store_result result;
 	struct record r;
 	uint64_t token;
 
@@ -132,42 +217,27 @@ enum store_result name_owner_claim(struct store *s, const struct name_owner *own
 	random_fill(&token, sizeof(token));
 	buf_addf(&value, "%.*s %016" PRIx64 " %s", (int)owner->identity.len, owner->identity.data,
 		 token, owner->description);
-	put.put.key = buf_span(&r.key);
-	put.put.value = buf_span(&value);
-	/* Try again to replace an earlier claim of this log, or a lease that is full or revoked. */
-	for (int i = 0; i < CLAIM_ATTEMPTS && !is_settled; i++) {
-		result = decision_find_lease(s, retain_ms, /* needs_new */ result == STORE_REFUSED,
-					     &put.put.lease, err);
+	result = update(s, &r, NULL, err);
+	if (result == STORE_DONE && !is_taken(&r, owner)) {
+		result = decision_check_names_complete(s, err);
 		if (result == STORE_DONE)
-			result = update(s, &r, &put, err);
-		if (result != STORE_DONE) {
-			is_settled = result != STORE_REFUSED;
-		} else if (is_taken(&r, owner)) {
-			describe_owner(&r, other);
-			is_settled = true;
-		} else {
-			is_settled = span_equal(buf_span(&r.value), buf_span(&value));
-		}
+			result = write_claim(s, &r, owner, buf_span(&value), retain_ms, err);
 	}
-	if (!is_settled && result == STORE_DONE) {
-		(void)err_set(err, -EAGAIN, "its record keeps changing");
-		result = STORE_UNAVAILABLE;
-	}
+	describe_holder(&r, owner, out);
 	buf_release(&value);
 	record_release(&r);
 	return result;
 }
 
-enum store_result name_owner_find_other(struct store *s, const struct name_owner *owner,
-					struct buf *other, struct err *err)
+enum store_result name_owner_find_holder(struct store *s, const struct name_owner *owner,
+					 struct name_holder *out, struct err *err)
 {
 	enum store_result result;
 	struct record r;
 
 	record_init(&r, owner->gid);
 	result = update(s, &r, NULL, err);
-	if (is_taken(&r, owner))
-		describe_owner(&r, other);
+	describe_holder(&r, owner, out);
 	record_release(&r);
 	return result;
 }
@@ -182,11 +252,11 @@ enum store_result name_owner_mark_committed(struct store *s, const struct name_o
 	record_init(&r, owner->gid);
 	result = update(s, &r, NULL, err);
 	if (result == STORE_DONE && is_owned_by(&r, owner)) {
-		struct kv_op put = { .type = KV_OP_PUT, .put.lease = r.reply.items[0].lease };
+		struct kv_op put = { .type = KV_OP_PUT, .put.lease = r.lease };
 
 		buf_add(&value, owner->identity);
 		buf_addf(&value, " " COMMITTED "%" PRIu64 " ", until_ms);
-		describe_owner(&r, &value);
+		buf_add(&value, fields_of(&r).description);
 		put.put.key = buf_span(&r.key);
 		put.put.value = buf_span(&value);
 		result = update(s, &r, &put, err);

@@ -21,17 +21,35 @@ struct name_owner {
 	const char *description; /* of the log, for messages */
 };
 
+constexpr size_t NAME_HOLDER_IDENTITY_BYTES = 64;
+constexpr size_t NAME_HOLDER_DESCRIPTION_BYTES = 2048;
+
+enum name_holder_kind : uint8_t {
+	NAME_HOLDER_NONE,
+	NAME_HOLDER_CALLER, /* the caller's log, which has not marked the name as committed */
+	NAME_HOLDER_LOG, /* another log, or any log that has marked the name as committed */
+	NAME_HOLDER_STORE /* a transaction whose decision is in the store; see decision.h */
+};
+
+struct name_holder {
+	enum name_holder_kind kind;
+	/* These describe a log that holds the name. */
+	bool is_committed;
+	char identity[NAME_HOLDER_IDENTITY_BYTES];
+	char description[NAME_HOLDER_DESCRIPTION_BYTES];
+};
+
 /*
- * Make the log the owner of the name for at least retain_ms from now, unless another log is. In
- * that case, or if the name is marked as committed, return STORE_DONE, and append the owner's
- * description, which is never empty, to other.
+ * Make the log the owner of the name for at least retain_ms from now, unless the name has another
+ * holder. Either way, return STORE_DONE, and describe the holder in *out. After a failure, *out has
+ * what was last read. A pending loss refuses the claim; see decision_check_names_complete.
  */
 enum store_result name_owner_claim(struct store *s, const struct name_owner *owner,
-				   uint64_t retain_ms, struct buf *other, struct err *err);
+				   uint64_t retain_ms, struct name_holder *out, struct err *err);
 
-/* Fill in other as name_owner_claim does, but claim nothing. */
-enum store_result name_owner_find_other(struct store *s, const struct name_owner *owner,
-					struct buf *other, struct err *err);
+/* Fill in *out as name_owner_claim does, but claim nothing. */
+enum store_result name_owner_find_holder(struct store *s, const struct name_owner *owner,
+					 struct name_holder *out, struct err *err);
 
 /* If this log owns the name, mark it as committed until a Unix time. */
 enum store_result name_owner_mark_committed(struct store *s, const struct name_owner *owner,

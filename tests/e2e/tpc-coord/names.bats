@@ -75,17 +75,19 @@ crash_before()
 	tpc-coord run --log A --id paid plan
 	run -69 tpc-coord run --log B --id other plan
 	assert_applied 1
+	assert_output_has 'by setting HOLDFAST_STORE=local: for this call'
+	HOLDFAST_STORE=local: tpc-coord run --log B --id other plan
 }
 
 @test "names: a new log at the owner's path is refused, and told what to do instead of repeating" {
 	tpc-coord run --log A --id paid plan
 	run_tool tpc-coord run --log B --id paid plan
-	assert_stderr_has 'hint: repeat the command there'
+	assert_stderr_has 'repeat the command there'
 	mv A moved
 	run_tool tpc-coord run --log A --id paid plan
 	assert_status 122
 	assert_stderr_has "the log $PWD/A on $(uname -n), but that path now has another log"
-	assert_stderr_has 'use a new --id'
+	assert_stderr_has 'the transaction has committed; repeat the command with the original log'
 	tpc-coord run --log moved --id paid plan
 	assert_applied 1
 }
@@ -127,6 +129,73 @@ crash_before()
 	servers+=("$server")
 	run -122 tpc-coord begin --log C --id logged plan
 	assert_applied 2
+}
+
+# overtake STOP FIRST SECOND: stop a call with the options FIRST when it has found the name free, and
+# let a call with the options SECOND commit. STOP is a setting of die_at.
+overtake()
+{
+	# shellcheck disable=SC2086 # several words
+	env "$1" LD_PRELOAD="$PWD/die_at.so" tpc-coord run --id paid -t 600 $2 plan 3>&- &
+	stalled=$!
+	servers+=("$stalled")
+	wait_until 20 grep -q '^State:.T' "/proc/$stalled/status"
+	# shellcheck disable=SC2086
+	tpc-coord run --id paid $3 plan
+	wait_until 60 eval '! kill -CONT "$stalled"'
+	wait "$stalled" || status=$?
+	assert_status 122
+	assert_applied 1
+}
+
+@test "names: a call with --store loses a name that a log claims at the same moment" {
+	overtake STOP_BEFORE=pg_prepared_xact "--log A --store $store_url" '--log B'
+	run -66 tpc-coord outcome --store "$store_url" paid
+}
+
+@test "names: a log loses a name that a call with --store claims at the same moment" {
+	overtake STOP_AFTER=/v3/lease/grant '--log A' "--log B --store $store_url"
+}
+
+@test "names: a claim that a log has left behind does not stop its own call with --store" {
+	crash_before 'PREPARE TRANS'
+	HOLDFAST_STORE=local: tpc-coord recover --log A
+	tpc-coord run --log A --store "$store_url" --id paid plan
+	assert_applied 1
+}
+
+@test "names: the hint frees the name of a lost log, but never a later claim or a commit" {
+	crash_before 'PREPARE TRANS'
+	rm -r A
+	run -122 tpc-coord run --log B --id paid plan
+	hint=${output##*, run }
+	$hint
+	DIE_BEFORE='PREPARE TRANS' LD_PRELOAD=$PWD/die_at.so \
+		run -137 tpc-coord run --log B --id paid plan
+	run -66 $hint
+	tpc-coord run --log B --id paid plan
+	run -1 tpc-coord forget --owner "$(cat B/identity)" paid
+	run -122 tpc-coord run --log C --id paid plan
+	[[ $output != *forget* ]]
+	assert_applied 1
+}
+
+@test "names: with a list of participants, the recovery service uses the configured store" {
+	local list=$XDG_CONFIG_HOME/holdfast/tpc-coord-participants.conf
+
+	crash_before 'COMMIT PREPARED' --store "$store_url"
+	rm -r A
+	mkdir B
+	unset HOLDFAST_STORE
+	echo "store = $store_url" >"$XDG_CONFIG_HOME/holdfast.conf"
+	mv "$list" list
+	tpc-coord recover --log B
+	assert_applied 0
+	tpc-coord recover --log B --every 0.1s >recovered 3>&- &
+	servers+=("$!")
+	mv list "$list"
+	wait_until 20 grep -q committed recovered
+	assert_applied 1
 }
 
 @test "names: a freed name is not called aborted after a commit with --store" {

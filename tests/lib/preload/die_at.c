@@ -4,7 +4,7 @@
  * relevant crash point by trying each N in turn.
  *
  * It is also killed before it sends the text $DIE_BEFORE, and stopped before it sends $STOP_BEFORE.
- * It is killed after it has sent the text $DIE_AFTER to a store.
+ * It is killed after it has sent the text $DIE_AFTER to a store, and stopped after $STOP_AFTER.
  *
  * If $DIE_OF is set, only the program with that name is killed, not the programs that it starts.
  * If $DIE_ARMED is set, calls count only while that file exists.
@@ -58,9 +58,12 @@ ssize_t sendmsg(int fd, const struct msghdr *message, int flags)
 
 	count_call();
 	sent = syscall(SYS_sendmsg, fd, message, flags);
-	for (size_t i = 0; sent > 0 && i < message->msg_iovlen; i++)
-		signal_if_found("DIE_AFTER", SIGKILL, message->msg_iov[i].iov_base,
-				message->msg_iov[i].iov_len);
+	for (size_t i = 0; sent > 0 && i < message->msg_iovlen; i++) {
+		const struct iovec *piece = &message->msg_iov[i];
+
+		signal_if_found("DIE_AFTER", SIGKILL, piece->iov_base, piece->iov_len);
+		signal_if_found("STOP_AFTER", SIGSTOP, piece->iov_base, piece->iov_len);
+	}
 	return sent;
 }
 

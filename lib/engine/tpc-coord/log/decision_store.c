@@ -14,6 +14,7 @@
 #include "base/printable.h"
 #include "base/mem.h"
 #include "base/redact.h"
+#include "base/shell_quote.h"
 #include "client/open/store_open.h"
 #include "client/store_trace.h"
 #include "os/clock.h"
@@ -25,17 +26,18 @@ struct queued_request {
 	struct queued_request *next;
 	struct decision_request request;
 	struct decision_record record;
-	char *description, *reason;
+	char *description, *reason, *gid;
 	enum decision_answer answer;
 	bool has_failed; /* the store did not carry out the request */
 	bool is_at_risk; /* a decision was recovered from a store that can lose decisions */
-	struct err why; /* the reason for has_failed or is_at_risk */
+	bool has_expired, is_stopped_by_loss; /* see struct decision_reply */
+	struct err why; /* the reason for any of these flags */
 };
 
 struct decision_store {
 	struct decision_store *next;
 	const struct decision_stores *all;
-	char *url;
+	char *url, *public_url; /* the latter has no password */
 	struct store *store;
 	bool must_reconnect; /* the TLS options have been replaced */
 	bool has_warned; /* about is_at_risk */
@@ -121,6 +123,7 @@ void decision_stores_set_tls(struct decision_stores *all, struct tls_options tls
 static void free_request(struct queued_request *queued)
 {
 	decision_record_release(&queued->record);
+	mem_free(queued->gid);
 	mem_free(queued->reason);
 	mem_free(queued->description);
 	mem_free(queued);
@@ -142,6 +145,7 @@ void decision_stores_free(struct decision_stores *all)
 		}
 		store_free(s->store);
 		mem_free(s->url);
+		mem_free(s->public_url);
 		mem_free(s);
 	}
 	tls_options_release(&all->tls);
@@ -174,6 +178,8 @@ struct decision_store *decision_stores_open(struct decision_stores *all, const c
 	s = mem_zalloc(1, sizeof(*s));
 	s->all = all;
 	s->url = mem_copy(url, strlen(url));
+	s->public_url = mem_copy(url, strlen(url));
+	redact_remove_passwords(s->public_url);
 	s->store = store;
 	s->next = all->first;
 	all->first = s;
@@ -182,29 +188,81 @@ struct decision_store *decision_stores_open(struct decision_stores *all, const c
 
 const char *decision_store_url(const struct decision_store *s)
 {
-	return s->url;
+	return s->public_url;
+}
+
+void decision_store_ask_operator(const char *url, struct span gid, struct err *err)
+{
+	(void)err_set_hinted(
+		err, 0, "the decision may be among its lost writes, so nothing is rolled back",
+		"before paxosctl accept-loss, check the participants' data; if any has committed "
+		"its part, run tpc-coord resolve --store %s --reason TEXT %s commit; otherwise, "
+		"run that with abort",
+		HINT_WORD(url), HINT_OPERAND(ERR_TEXT("%.*s", (int)gid.len, gid.data)));
+}
+
+static enum decision_answer begin(struct store *store, struct queued_request *queued)
+{
+	bool is_begun;
+
+	queued->has_failed =
+		decision_store_check_durable(store, &queued->why) != STORE_DONE ||
+		decision_begin(store, &queued->request.txn, &is_begun, &queued->why) != STORE_DONE;
+	if (queued->has_failed)
+		return DECISION_IS_UNKNOWN;
+	if (!is_begun)
+		return DECISION_IS_ABORT; /* it is already decided, or its name is taken */
+	/* The abort that follows frees the name again. */
+	queued->is_stopped_by_loss =
+		queued->request.has_chosen_name &&
+		decision_check_names_complete(store, &queued->why) != STORE_DONE;
+	return queued->is_stopped_by_loss ? DECISION_IS_UNKNOWN : DECISION_DONE;
+}
+
+/*
+ * Leave a transaction undecided because of a loss. If the store has lost the whole transaction,
+ * register it again, so that the operator can list and decide it like any other.
+ */
+static void leave_to_operator(const struct decision_store *s, struct queued_request *queued)
+{
+	bool is_begun;
+
+	queued->has_failed = !queued->record.is_unfinished &&
+			     decision_begin(s->store, &queued->request.txn, &is_begun,
+					    &queued->why) != STORE_DONE;
+	if (queued->has_failed)
+		return;
+	queued->is_stopped_by_loss = true;
+	decision_store_ask_operator(s->public_url, queued->request.gid, &queued->why);
 }
 
 /* Propose the request's commit or abort to the store, and return the decision that holds. */
-static enum decision_answer decide(struct store *store, struct queued_request *queued)
+static enum decision_answer decide(const struct decision_store *s, struct queued_request *queued)
 {
 	const struct decision_request *request = &queued->request;
+	struct decision_record *record = &queued->record;
+	enum store_result result =
+		request->verb == DECISION_COMMIT
+			? decision_make(s->store, &request->txn, /* wants_commit */ true, record,
+					&queued->why)
+			: decision_presume_abort(s->store, &request->txn, record, &queued->why);
 
-	queued->has_failed = decision_make(store, &request->txn, request->verb == DECISION_COMMIT,
-					   &queued->record, &queued->why) != STORE_DONE;
+	queued->has_failed = result != STORE_DONE;
 	if (queued->has_failed)
 		return DECISION_IS_UNKNOWN;
-	if (queued->record.is_decided)
-		return queued->record.outcome.is_commit ? DECISION_IS_COMMIT : DECISION_IS_ABORT;
-	/*
-	 * The store does not know the transaction. Within the retention period, this means that the
-	 * transaction never began there, and so cannot have committed.
-	 */
-	if (clock_wall_ms() / 1000 <= request->expires_s)
-		return DECISION_IS_ABORT;
-	(void)err_set(&queued->why, 0,
-		      "the decision has expired; see tpc-coord forget --unfinished");
-	return DECISION_IS_UNKNOWN;
+	if (record->is_decided)
+		return record->outcome.is_commit ? DECISION_IS_COMMIT : DECISION_IS_ABORT;
+	queued->has_expired = !record->is_unfinished && clock_wall_ms() / 1000 > request->expires_s;
+	if (queued->has_expired) {
+		(void)err_set(&queued->why, 0,
+			      "the decision has expired; see tpc-coord forget --unfinished");
+		return DECISION_IS_UNKNOWN;
+	}
+	if (record->awaits_operator) {
+		leave_to_operator(s, queued);
+		return DECISION_IS_UNKNOWN;
+	}
+	return DECISION_IS_ABORT; /* it never began in the store, and so cannot have committed */
 }
 
 /* Execute the first request. This runs in a worker thread. */
@@ -213,22 +271,15 @@ static void run_request(void *arg)
 	struct decision_store *s = arg;
 	struct queued_request *queued = s->first;
 	const struct decision_request *request = &queued->request;
-	bool is_begun;
 
 	queued->answer = DECISION_IS_UNKNOWN;
 	switch (request->verb) {
 	case DECISION_BEGIN:
-		queued->has_failed =
-			decision_store_check_durable(s->store, &queued->why) != STORE_DONE ||
-			decision_begin(s->store, &request->txn, &is_begun, &queued->why) !=
-				STORE_DONE;
-		/* It is not begun if it is already decided, or if its name is taken. */
-		if (!queued->has_failed)
-			queued->answer = is_begun ? DECISION_DONE : DECISION_IS_ABORT;
+		queued->answer = begin(s->store, queued);
 		break;
 	case DECISION_COMMIT:
 	case DECISION_ABORT:
-		queued->answer = decide(s->store, queued);
+		queued->answer = decide(s, queued);
 		/*
 		 * Only recovery proposes an abort. It goes ahead even if the store can lose
 		 * decisions, but on_done then warns, once for each store.
@@ -285,12 +336,12 @@ static void on_done(void *arg)
 {
 	struct decision_store *s = arg;
 	struct queued_request *queued = s->first;
-	/* A request that has succeeded lacks an answer only if the decision has expired. */
-	bool has_expired = queued->answer == DECISION_IS_UNKNOWN && !queued->has_failed;
+	bool is_unknown = queued->answer == DECISION_IS_UNKNOWN;
 	const struct decision_reply reply = { .answer = queued->answer,
-					      .has_expired = has_expired,
+					      .has_expired = queued->has_expired,
+					      .is_stopped_by_loss = queued->is_stopped_by_loss,
 					      .why = queued->why.text,
-					      .hint = queued->has_failed ? queued->why.hint : "",
+					      .hint = is_unknown ? queued->why.hint : "",
 					      .description =
 						      buf_span(&queued->record.description) };
 
@@ -319,6 +370,7 @@ void decision_store_submit(struct decision_store *s, const struct decision_reque
 	queued->request.txn.description.data = queued->description;
 	queued->reason = mem_copy(request->txn.reason.data, request->txn.reason.len);
 	queued->request.txn.reason.data = queued->reason;
+	queued->request.gid.data = queued->gid = mem_copy(request->gid.data, request->gid.len);
 	queued->record = (struct decision_record)DECISION_RECORD_INIT;
 	while (*at != NULL)
 		at = &(*at)->next;

@@ -59,7 +59,12 @@ void decision_stores_free(struct decision_stores *all);
  */
 struct decision_store *decision_stores_open(struct decision_stores *all, const char *url,
 					    struct err *err);
+
+/* Return the URL without any password, as a transaction's description records it. */
 const char *decision_store_url(const struct decision_store *s);
+
+/* Say in err why a transaction awaits an operator (struct decision_record), and what to do. */
+void decision_store_ask_operator(const char *url, struct span gid, struct err *err);
 
 /* Return why this URL is invalid for --store, or NULL if it is valid. */
 const char *decision_store_url_validate(const char *url);
@@ -67,7 +72,7 @@ const char *decision_store_url_validate(const char *url);
 enum decision_verb {
 	DECISION_BEGIN, /* record that the transaction has begun */
 	DECISION_COMMIT, /* propose a commit; an earlier decision takes precedence */
-	DECISION_ABORT, /* propose an abort; an earlier decision takes precedence */
+	DECISION_ABORT, /* for recovery; see decision_presume_abort */
 	DECISION_END, /* record that the transaction has finished */
 	DECISION_PROBE /* test whether the store works; see decision_probe */
 };
@@ -76,12 +81,14 @@ enum decision_answer {
 	DECISION_DONE, /* BEGIN, END: the record was written; PROBE: the store works */
 	DECISION_IS_COMMIT, /* COMMIT, ABORT: the decision, possibly made by another host */
 	DECISION_IS_ABORT, /* likewise; for BEGIN, the transaction must not start */
-	DECISION_IS_UNKNOWN /* the request failed, or the decision has expired; see `why` */
+	DECISION_IS_UNKNOWN /* the request failed, or the store cannot tell; see `why` */
 };
 
 struct decision_reply {
 	enum decision_answer answer;
 	bool has_expired; /* with DECISION_IS_UNKNOWN: the store works, but the decision is gone */
+	/* Likewise: a loss is pending, so BEGIN's name or ABORT's decision may be missing. */
+	bool is_stopped_by_loss;
 	const char *why; /* reason for DECISION_IS_UNKNOWN */
 	const char *hint; /* for that reason, or "" */
 	struct span description; /* COMMIT, ABORT: the store's copy, which may be empty */
@@ -94,6 +101,8 @@ struct decision_request {
 	enum decision_verb verb;
 	struct decision_txn txn; /* its spans are copied */
 	uint64_t expires_s; /* end of retention, in seconds since 1970, as in the branch IDs */
+	struct span gid; /* copied */
+	bool has_chosen_name; /* gid is not random, so DECISION_BEGIN could repeat work */
 	struct decision_outcome outcome; /* used by DECISION_END */
 	decision_store_fn *on_answer; /* may be NULL */
 	void *arg;

@@ -22,6 +22,9 @@ struct allow_list {
 /* Read the system's file and the user's, if they exist. A list with an error allows nothing. */
 void allow_list_load(struct allow_list *list);
 
+/* Return whether this host has a list: one with an address, or one that cannot be read. */
+bool allow_list_is_configured(void);
+
 /* Allow an address that the user has specified on the command line. */
 void allow_list_add(struct allow_list *list, struct span address);
 

@@ -21,6 +21,7 @@ struct adopted_transaction {
 	const struct tree_node *id; /* node in host_takeover.ids */
 	uint64_t coordinator;
 	struct buf description;
+	enum txn_record last; /* TXN_RECORD_COMMIT if a log of this process has the commit */
 	struct participant_pool *participants;
 	struct transaction *transaction; /* NULL if it is not overdue or cannot be recovered */
 };
@@ -69,6 +70,13 @@ static void warn_unreadable(const struct host_takeover *t, struct span id)
 		    redact_address(span_str(t->options.store)).text, (int)id.len, id.data);
 }
 
+static bool has_commit(struct decision_log *log, const struct branch_id *branch)
+{
+	struct branch_origin origin;
+
+	return decision_log_verdict(log, branch, &origin) == VERDICT_COMMITTED;
+}
+
 /* Add an unfinished transaction that the store lists to those that may be taken over. */
 static void collect_transaction(void *arg, struct span id, struct span description)
 {
@@ -94,6 +102,9 @@ static void collect_transaction(void *arg, struct span id, struct span descripti
 	adopted->next = t->first;
 	adopted->id = tree_add(&t->ids, id);
 	adopted->coordinator = branch.coordinator;
+	/* A logged commit is final, even if the store has lost it. */
+	adopted->last = own_log != NULL && has_commit(own_log, &branch) ? TXN_RECORD_COMMIT
+									: TXN_RECORD_BEGIN;
 	buf_init(&adopted->description, description.len);
 	buf_add(&adopted->description, description);
 	t->first = adopted;
@@ -106,7 +117,7 @@ static void collect_transaction(void *arg, struct span id, struct span descripti
 static bool take_over(struct host_takeover *takeover, struct adopted_transaction *adopted)
 {
 	struct decision_log *own_log = find_own_log(takeover, adopted->coordinator);
-	struct txn_entry known = { .last = TXN_RECORD_BEGIN, .agent = TXN_NO_BRANCH };
+	struct txn_entry known = { .last = adopted->last, .agent = TXN_NO_BRANCH };
 	const struct participant_pool_config participants = { .host = takeover->options.host,
 							      .allowed = &takeover->allowed,
 							      .coordinator = adopted->coordinator };

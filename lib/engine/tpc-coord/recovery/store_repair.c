@@ -9,6 +9,7 @@
 #include "engine/tpc-coord/recovery/store_repair.h"
 
 #include "base/mem.h"
+#include "client/store_loss.h"
 #include "engine/tpc-coord/participant/participant.h"
 #include "os/clock.h"
 
@@ -34,33 +35,33 @@ static enum exit_code refuse_decided(struct store_view *v, const struct stored_t
 static enum exit_code refuse_undecided(struct store_view *v, const struct stored_transaction *t)
 {
 	return refuse(v, t, "the transaction is undecided",
-		      "abort it with tpc-coord resolve and the same --store");
+		      "decide it with tpc-coord resolve and the same --store");
 }
 
 /*
- * Propose an abort, record the operator's reason if the abort wins, and read *t again. The
- * transaction's coordinator may commit first, which is no error here.
+ * Propose a decision, record the operator's reason if the proposal wins, and read *t again. Another
+ * host may decide first, which is no error here.
  */
-static enum exit_code abort_undecided(struct store_view *v, struct stored_transaction *t,
-				      const char *reason)
+static enum exit_code propose(struct store_view *v, struct stored_transaction *t, bool is_commit,
+			      const char *reason)
 {
 	const struct decision_txn txn = { .coordinator = t->branch.coordinator,
 					  .description = buf_span(&t->record.description),
 					  .reason = span_str(reason) };
 	struct decision_record record = DECISION_RECORD_INIT;
-	enum store_result result =
-		decision_make(v->store, &txn, /* wants_commit */ false, &record, &v->err);
-	bool is_aborted = result == STORE_DONE && record.is_decided && !record.outcome.is_commit;
+	enum store_result result = decision_make(v->store, &txn, is_commit, &record, &v->err);
+	bool has_won =
+		result == STORE_DONE && record.is_decided && record.outcome.is_commit == is_commit;
 	enum exit_code code;
 
 	decision_record_release(&record);
-	if (is_aborted)
+	if (has_won)
 		result = decision_explain(v->store, &txn, &v->err);
 	code = store_view_status(v, result);
 	if (code == EXIT_YES)
 		code = store_view_read(v, &t->branch, &t);
-	/* After the abort, a failure must not claim that nothing has changed. */
-	return is_aborted ? store_exit_after_write(code) : code;
+	/* After the decision, a failure must not claim that nothing has changed. */
+	return has_won ? store_exit_after_write(code) : code;
 }
 
 enum exit_code store_repair_decide(struct store_view *v, struct stored_transaction *t,
@@ -68,13 +69,13 @@ enum exit_code store_repair_decide(struct store_view *v, struct stored_transacti
 {
 	enum exit_code code = EXIT_YES;
 
-	if (!t->record.is_decided && is_commit)
+	if (!t->record.is_decided && is_commit && !store_loss_is_pending(v->store))
 		return refuse(v, t,
 			      "cannot commit: its coordinator has not confirmed that all "
 			      "participants have prepared, and may have reported an abort",
 			      "abort the transaction, and run it again");
 	if (!t->record.is_decided)
-		code = abort_undecided(v, t, reason);
+		code = propose(v, t, is_commit, reason);
 	if (code == EXIT_YES && t->record.outcome.is_commit != is_commit)
 		return refuse_decided(v, t);
 	return code;

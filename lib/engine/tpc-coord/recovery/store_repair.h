@@ -12,11 +12,12 @@
 #include "engine/tpc-coord/recovery/store_view.h"
 
 /*
- * Make sure that the store has the requested decision, and update *t. An undecided transaction is
- * aborted, and `reason` is recorded. No participant is contacted.
+ * Make sure that the store has the requested decision, and update *t. If the transaction was
+ * undecided, `reason` is recorded. No participant is contacted.
  *
- * An undecided transaction is never committed, even if all its branches are prepared: its
- * coordinator may have timed out and reported an abort, which it does without asking the store.
+ * An undecided transaction is not committed, even if all its branches are prepared: its coordinator
+ * may have timed out and reported an abort, which it does without asking the store. The exception
+ * is a pending loss, when the operator restores a commit that the store has lost.
  */
 enum exit_code store_repair_decide(struct store_view *v, struct stored_transaction *t,
 				   bool is_commit, const char *reason);

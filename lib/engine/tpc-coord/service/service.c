@@ -328,6 +328,12 @@ static void advance_request(struct request *req)
 		refuse(req, EXIT_KEY_REUSED, transaction_abort_reason(t));
 		return;
 	}
+	if (req->message.kind == TXN_REQUEST_BEGIN && is_wait_over &&
+	    transaction_is_stopped_by_loss(t)) {
+		refuse_with_hint(req, EXIT_UNAVAILABLE, transaction_abort_reason(t),
+				 transaction_failure(t).hint.data);
+		return;
+	}
 	has_unsent_work = req->message.kind == TXN_REQUEST_EXEC && !req->has_sent_work;
 	if (has_unsent_work && !is_decided && !transaction_is_aborting(t)) {
 		if (!submit_work(req, t))

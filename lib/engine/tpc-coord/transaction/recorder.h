@@ -26,6 +26,7 @@ struct recorder {
 		is_name_taken; /* the store gave the name to this transaction, or to another */
 	bool is_unknown; /* the log has failed, and the transaction may be committed */
 	bool has_expired; /* the last answer of the store was that the decision has expired */
+	bool is_stopped_by_loss; /* likewise; see struct decision_reply */
 	bool is_recovered; /* recorder_recover has restored the decision */
 	bool is_end_unrecorded; /* the store did not confirm the end, so it may still list it */
 	struct record_wait *waits; /* private: writes that are not durable yet */

@@ -179,6 +179,12 @@ const struct txn_description *transaction_description(const struct transaction *
 /* Return whether it was aborted because another transaction in the store has its name. */
 bool transaction_is_name_taken(const struct transaction *t);
 
+/*
+ * Return whether its store has a pending loss, and has therefore refused its name or, if it is
+ * restored, has left its outcome to an operator.
+ */
+bool transaction_is_stopped_by_loss(const struct transaction *t);
+
 /* Return whether it is being rolled back. The outcome stays open until the abort is logged. */
 bool transaction_is_aborting(const struct transaction *t);
 

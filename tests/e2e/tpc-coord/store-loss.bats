@@ -1,0 +1,239 @@
+#!/usr/bin/env bats
+# A store that has lost writes neither repeats a transaction nor tears one apart. The log
+# directories stand for hosts.
+# shellcheck disable=SC2154 # set by run and the helpers
+# bats file_tags=slow
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/store
+load ../../lib/postgres
+load ../../lib/redis
+load ../../lib/any_store
+load ../../lib/databases
+load ../../lib/coordinator
+
+setup_file()
+{
+	start_databases
+	pg 'create table debit(n int); create table credit(n int)'
+}
+
+teardown_file()
+{
+	stop_databases
+}
+
+setup()
+{
+	setup_directory
+	allow_participants "$pg_address"
+	compile_preload die_at
+	compile_preload old_clock
+	touch old
+	pg 'delete from debit; delete from credit'
+	printf '%s\n\tinsert into %s values (1)\n' "a $pg_address" debit "b $pg_address" credit >plan
+	server=
+}
+
+teardown()
+{
+	local branch
+
+	end_jobs
+	any_store_stop
+	for branch in $(prepared); do
+		pg "rollback prepared '$branch'"
+	done
+}
+
+prepared()
+{
+	pg 'select gid from pg_prepared_xacts order by gid'
+}
+
+# has DEBITS CREDITS PREPARED
+has()
+{
+	assert_equal "$(pg 'select (select count(*) from debit), (select count(*) from credit),
+		(select count(*) from pg_prepared_xacts)' | tr -cs '0-9\n' ' ')" "$*"
+}
+
+back_up()
+{
+	dcount next -t 60s invoice
+	case $any_store_kind in
+	paxosd) paxosctl snapshot -t 60s backup ;;
+	postgres) "$POSTGRES_BIN/pg_dump" -d "$STORE" -n holdfast >backup ;;
+	esac
+}
+
+# Return to the backup. Redis is flushed instead.
+restore()
+{
+	case $any_store_kind in
+	paxosd)
+		stop_store "$store_pid"
+		paxosctl restore backup restored
+		paxosd -d restored -l "${store_url#http://}" >restored.log 2>&1 3>&- 4>&- &
+		store_pid=$!
+		;;
+	postgres) postgres_reset && postgres_psql "$STORE" -f backup ;;
+	redis) redis_cli primary flushdb ;;
+	esac
+	run -69 dcount next -t 60s invoice
+}
+
+# expect STATUS VERB ARGUMENT...: run tpc-coord with --store.
+expect()
+{
+	run_tool tpc-coord "$2" --store "$HOLDFAST_STORE" "${@:3}"
+	assert_status "$1"
+}
+
+# crash_before TEXT NAME [HOST]: run the plan on a host whose deadline has passed for other hosts.
+crash_before()
+{
+	DIE_BEFORE=$1 OLD_CLOCK=$PWD/old LD_PRELOAD="$PWD/die_at.so $PWD/old_clock.so" \
+		run -137 tpc-coord run --store "$HOLDFAST_STORE" --log "${3:-A}" --id "$2" plan
+}
+
+check_names()
+{
+	any_store_start "$1"
+	back_up
+	tpc-coord run --log A --id logged plan
+	expect 0 run --log A --id stored plan
+	restore
+
+	for name in logged stored; do
+		run_tool tpc-coord run --log B --id "$name" plan
+		assert_status 69
+		assert_stderr_has accept-loss
+		[[ $stderr != *HOLDFAST_STORE* ]]
+		expect 69 run --log B --id "$name" plan
+		assert_stderr_has accept-loss
+		expect 69 outcome "$name"
+		tpc-coord outcome --log A "$name"
+	done
+	tpc-coord run --log A --id logged plan
+	expect 0 run --log A --id stored plan
+	start_serve --log A
+	run -122 tpc-coord begin --log A --id logged plan
+	run -69 tpc-coord begin --log A --id served plan
+	stop_serve
+	start_serve --log B --store "$HOLDFAST_STORE"
+	run_tool env -u HOLDFAST_STORE tpc-coord begin --log B --id served plan
+	assert_status 69
+	assert_stderr_has accept-loss
+	has 2 2 0
+
+	# Work without a chosen name cannot be a repeat.
+	tpc-coord commit --log B "$(tpc-coord begin --log B plan)"
+	expect 0 run --log C plan
+	expect 0 run --log C --id stored --dry-run plan
+	paxosctl accept-loss -t 60s
+	tpc-coord begin --log B --id served plan
+	tpc-coord commit --log B served
+	tpc-coord run --log C --id new plan
+	has 6 6 0
+}
+
+# bats test_tags=ci
+@test "store loss: a restored paxosd accepts no new name, but a log still answers" {
+	check_names paxosd
+}
+
+@test "store loss: a restored PostgreSQL accepts no new name, but a log still answers" {
+	check_names postgres
+}
+
+@test "store loss: a flushed Redis accepts no new name, but a log still answers" {
+	check_names redis
+}
+
+# Leave the transaction "torn" with a committed debit and a prepared credit. Only the store has its
+# decision, and the backup has only its beginning.
+tear()
+{
+	local key
+
+	crash_before 'COMMIT PREPARED' torn
+	rm -r A
+	key=$(paxosctl get -t 60s --prefix --keys-only holdfast/tpc/decided/ | grep torn)
+	paxosctl del -t 60s "$key"
+	back_up
+	pg "commit prepared '$(prepared | head -n 1)'"
+}
+
+check_recovery()
+{
+	any_store_start "$1"
+	tear
+	restore
+	expect 120 recover --log B
+	assert_output_is $'torn\topen\tpending:a,b'
+	hint=$(grep -o 'tpc-coord resolve .* torn commit' <<<"$stderr")
+	expect 69 run --log B --id torn plan
+	assert_stderr_has "$hint"
+	has 1 0 1
+	$hint
+	paxosctl accept-loss -t 60s
+	expect 0 recover --log B
+	expect 0 run --log B --id torn plan
+	has 1 1 0
+}
+
+# bats test_tags=ci
+@test "store loss: recovery leaves an undecided transaction of paxosd to the operator" {
+	check_recovery paxosd
+}
+
+@test "store loss: recovery leaves an undecided transaction of PostgreSQL to the operator" {
+	check_recovery postgres
+}
+
+# bats test_tags=ci
+@test "store loss: a transaction that only its log knows waits, and can be decided in the store" {
+	any_store_start redis
+	back_up
+	crash_before 'PREPARE TRANS' early
+	restore
+	run_tool tpc-coord recover --log A
+	assert_status 120
+	assert_stderr_has 'early commit'
+	expect 120 run --log A --id early --timeout 1h plan
+	expect 0 resolve --reason 'nothing was committed' early abort
+	tpc-coord recover --log A
+	has 0 0 0
+}
+
+# bats test_tags=ci
+@test "store loss: recovery applies the decisions that the store or a log still has" {
+	local key
+
+	any_store_start paxosd
+	crash_before 'COMMIT PREPARED' stored lost
+	crash_before 'COMMIT PREPARED' logged
+	key=$(paxosctl get -t 60s --prefix --keys-only holdfast/tpc/decided/ | grep logged)
+	paxosctl del -t 60s "$key"
+	back_up
+	HOLDFAST_STORE=local: tpc-coord recover --log A
+	restore
+	tpc-coord outcome --log A logged
+	expect 0 recover --log A
+	expect 0 outcome logged
+	expect 0 outcome stored
+	has 2 2 0
+}
+
+@test "store loss: after accept-loss, recovery rolls back what is still undecided" {
+	any_store_start paxosd
+	crash_before 'PREPARE TRANS' early
+	back_up
+	restore
+	expect 120 recover --log B
+	paxosctl accept-loss -t 60s
+	expect 0 recover --log B
+	assert_output_is $'early\taborted\t-'
+}
