@@ -71,7 +71,7 @@ make_directories()
 @test "listing: a final failure, another command and an unset variable are not taken for done" {
 	seq 40 >items
 	run -3 once --keep 3 b/1 -c '(($1 > 1)) || exit 3' 1
-	run -1 once each b -c '(($1 > 1)) || exit 3' <items
+	run -1 once each -q b -c '(($1 > 1)) || exit 3' <items
 	assert_output_has 'not done: 1 (status 3)'
 	assert_output_has 'once forget b/1'
 	once each unset -c ': "${DB-}" "$1"' <items
@@ -81,10 +81,21 @@ make_directories()
 	run -122 once each set -c ': "${DB-}" "$1"' <items
 }
 
+@test "listing: a failed item runs again, and a crashed one is not taken for done" {
+	local batch=(-j 4 b -c '[ "$1" != 2 ] || kill -KILL $$; act "$1"')
+
+	seq 40 >items
+	touch 1.fail
+	run -120 once each "${batch[@]}" <<<$'1\n2'
+	rm 1.fail
+	run -120 once each "${batch[@]}" <items
+	assert_output_has '39 of 40 done, 1 crashed'
+}
+
 @test "listing: a key that holds something else stops the batch before it starts" {
 	paxosctl put holdfast/once/b/2 junk
-	run ! once each b -- act < <(seq 40)
-	assert_output_has b/2
+	run -65 once each b -- act < <(seq 40)
+	assert_output_has 'b/2: the record is malformed'
 	effects_are
 }
 
@@ -175,4 +186,40 @@ make_directories()
 	assert_output_has 'write "$1" for it'
 	run -64 once each --on-crash 'ask:test -e {.}.out' b -- act <<<a
 	once each --on-crash 'ask:grep -q "${1}" ledger' b -- act <<<a
+}
+
+@test "replay: an item that has failed meanwhile gives no result, and is not done" {
+	local batch=(b -c 'seq 30000; echo "$1"; act "$1"')
+
+	printf 'a\nb\n' >items
+	once each "${batch[@]}" <items >/dev/null
+	mkfifo pipe
+	once each "${batch[@]}" <items >pipe 2>errors 3>&- &
+	{
+		read -r # the call now waits for this reader, within the output of a
+		once forget b/b
+		touch b.fail
+		run -1 once each "${batch[@]}" <<<b
+		cat >out
+	} <pipe
+	assert_job_status $! 1
+	assert_equal "$(tail -n 1 out)" a
+	grep '1 of 2 done .* 1 failed' errors
+}
+
+@test "report: a refusal has no summary, an error no second hint, and long items are cut" {
+	each 0 a
+	run -122 once each b -- true <<<a
+	[[ $output != *' of 1 done'* ]]
+	run -1 once each missing -- ./missing <<<a
+	[[ $output != *'repeat the call'* ]]
+	run -1 once each --max-failures 0 long -- false < <(seq -f '%01000g' 11)
+	assert_output_has '... (status 1), 1 more'
+	assert_equal "$(grep -o '(status 1)' <<<"$output" | wc -l)" 10
+	assert_output_has 'for the output of a failure, run for example: once show '
+	run -1 once each -q quiet -- false < <(seq 21)
+	assert_output_has '0 of 21 done'
+	assert_output_has 'to go on despite failures, add --max-failures 0'
+	run -64 once each "$(printf '%0222d' 0)" -- true <<<a
+	run -64 once each ignored -c 'act fixed' <<<a
 }

@@ -63,6 +63,8 @@ load ../../lib/batch
 	once each b -- echo <items >first
 	once each b -- echo <items | sort | cmp - items
 	assert_equal "$(once list b/ | cut -f 1 | iconv -f UTF-8 | grep -c '#[0-9a-f]\{32\}$')" 2
+	once each even -- true <items
+	once list | iconv -f UTF-8 >/dev/null
 	run -1 once each huge -- true < <(printf '%0200000d\nshort\n' 0)
 	assert_output_has '1 of 2 done, 1 failed'
 }
