@@ -203,7 +203,9 @@ void supervisor_guard(const struct supervisor_channels *channels)
 	/* Let the command alone close its input and output. kill_command needs standard error. */
 	for (int fd = STDIN_FILENO; fd <= STDOUT_FILENO; fd++)
 		(void)dup2(null, fd);
-	fd_close_others((int[]){ channels->control[0], channels->config.liveness_fd }, 2);
+	fd_close_others((int[]){ channels->control[0], channels->config.liveness_fd,
+				 channels->config.kept_fd },
+			3);
 	children = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
 	log_redirect(NULL, NULL); /* the owner's sink may use the closed descriptors */
 	watch(channels, children);

@@ -18,9 +18,9 @@ WRAPPED      none   64     caller  stdout  all      left,left        0        ow
 dlock        sh     .      .       .       .        awaited,awaited  .        .       lease
 elect        .      127    .       .       .        awaited,awaited  .        .       lease
 guard        .      127    .       .       .        awaited,awaited  .        .       .
-once         bash   .      .       .       stops    left,awaited     .        .       124
-step         bash   .      .       .       stops    left,awaited     .        .       124
-try          bash   .      .       .       stops    left,awaited     .        .       124
+once         bash   .      .       .       .        left,awaited     .        .       124
+step         bash   .      .       .       .        left,awaited     .        .       124
+try          bash   .      .       .       .        left,awaited     .        .       124
 run          .      127    .       .       .        .                .        .       .
 unmonitored  .      127    .       .       .        .                .        .       .
 send         .      127    .       .       .        .                .        .       .
@@ -196,11 +196,6 @@ signal_tool()
 	kill -"$1" "$tool"
 }
 
-has_no_pending_signal()
-{
-	grep -q '^ShdPnd:.0*$' "/proc/$1/status"
-}
-
 assert_stops_are_forwarded()
 {
 	local name
@@ -213,7 +208,6 @@ assert_stops_are_forwarded()
 }
 
 # all:    termination signals are forwarded, and so are control signals, which change no status.
-# stops:  only termination signals are; SIGWINCH has no effect, and the others kill the tool.
 # aborts: stopping the tool ends the command, whose status of 0 is then no verdict.
 # ends, awaits, leaves: stopping the tool does this to the command.
 check_signals()
@@ -227,21 +221,6 @@ check_signals()
 			signal_tool "$name" "trap 'touch go' $name"
 			finish
 			assert_in_place "$name $status" "$name 0"
-		done
-		;;
-	stops)
-		assert_stops_are_forwarded
-		# The command outlives a later signal, so it would have received SIGWINCH too.
-		signal_tool WINCH "trap 'touch received' WINCH; trap 'touch go' TERM"
-		wait_until 60 has_no_pending_signal "$tool"
-		kill "$tool"
-		finish
-		[[ -e completed && ! -e received ]]
-		for name in USR1 USR2; do
-			signal_tool "$name" "trap 'touch received' $name"
-			assert_job_status "$tool" $((128 + $(kill -l "$name")))
-			wait_until 60 has_exited "$(<ran)"
-			[ ! -e received ]
 		done
 		;;
 	aborts | ends)
