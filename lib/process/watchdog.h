@@ -41,13 +41,6 @@ struct watchdog_entry {
 [[nodiscard]] int watchdog_open(struct watchdog **out, size_t capacity, uint64_t grace_ms);
 
 /*
- * Like watchdog_open, but keep a descriptor open until the commands are gone, as store_set_liveness
- * needs. kept_fd stays the caller's, and may be negative.
- */
-[[nodiscard]] int watchdog_open_keeping(struct watchdog **out, size_t capacity, uint64_t grace_ms,
-					int kept_fd);
-
-/*
  * If the watchdog has been killed, reap it, and start another for the same entries and inputs. Call
  * this on SIGCHLD. Return 0 if a watchdog is running, or a negative errno; if so, retry later.
  */

@@ -26,7 +26,7 @@ load ../../lib/batch
 	items_are a:failed
 	each 1 'a b c d e' --max-failures 2
 	items_are a:failed b:done c:failed d:failed
-	each 1 'a b c d e' --max-failures 1
+	each 1 'a b c d e' --max-failures 2
 	assert_stderr_has '2 of 5 done (1 by this call), 3 failed'
 	run -1 once each --max-failures 0 never -- false < <(seq 25)
 	assert_output_has '25 failed'
@@ -116,11 +116,15 @@ load ../../lib/batch
 	echo a | once each b -c 'trap "touch terminated" TERM; echo $$ >pid
 		until [ -e "$1.go" ]; do await test -e "$1.go" || :; done' 3>&- &
 	wait_until 60 test -s pid
-	kill -STOP "$(pgrep -P $! holdfast-guard | tee guard)"
+	pgrep -P "$(pgrep -P $! holdfast-place)" >guard
+	pgrep -P "$(<guard)" >parent
+	kill -STOP "$(<guard)"
+	wait_until 60 grep -q '^State:.T' "/proc/$(<guard)/status"
+	kill -STOP "$(<parent)"
 	kill -KILL $!
 	wait $! || :
 	items_are a:running
-	kill -CONT "$(<guard)"
+	kill -CONT "$(<guard)" "$(<parent)"
 	touch a.go
 	wait_until 60 items_are a:crashed
 }

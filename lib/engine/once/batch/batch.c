@@ -4,7 +4,7 @@
  * reacts to signals.
  *
  * Nothing in the loop waits for a reader or for the store to come back, because the loop also
- * renews the lease and enforces the time limits.
+ * renews the lease. The places supervise the commands, so a request that hangs does not affect them.
  */
 #include "engine/once/batch/batch.h"
 
@@ -18,6 +18,7 @@
 #include "base/num.h"
 #include "cli/wait_notice.h"
 #include "engine/once/batch/job.h"
+#include "engine/once/batch/rollout.h"
 #include "engine/once/claim.h"
 #include "os/cancel.h"
 #include "os/clock.h"
@@ -43,7 +44,7 @@ enum round {
 	ROUND_ELSEWHERE
 };
 
-/* The entries of loop.events, which are followed by two for each job. */
+/* The entries of loop.events, which are followed by one for each job. */
 enum {
 	EVENT_SIGNALS,
 	EVENT_FLUSH,
@@ -58,7 +59,9 @@ struct batch_loop {
 	struct item_job *jobs;
 	struct pollfd *events;
 	struct flush flush;
+	struct rollout rollout;
 	int signals; /* a signalfd */
+	int termination; /* another, for the termination signals, which interrupt a request */
 	uint64_t give_up_ms; /* after a termination signal: the end of the wait for a flush */
 	uint64_t due_ms, progress_ms;
 	uint64_t failure_streak;
@@ -143,21 +146,53 @@ static bool is_in_round(const struct batch_item *item, enum round round)
 	return round == ROUND_ELSEWHERE || item->state != ITEM_RUNNING;
 }
 
-/* Return the next item for a free job, or NULL if there is none now. */
-static struct batch_item *next_item(struct batch_loop *l)
+static struct batch_item *next_in_round(struct batch_loop *l)
 {
 	struct item_list *list = l->batch->survey.list;
 
 	while (l->batch->due_count > 0 && (l->position < list->count || begin_round(l))) {
 		struct batch_item *item = &list->items[l->position++];
 
-		if (item->is_due && is_in_round(item, l->round)) {
-			item->is_due = false;
-			l->batch->due_count--;
+		if (item->is_due && is_in_round(item, l->round))
 			return item;
-		}
 	}
 	return NULL;
+}
+
+/* Return the next item for a free job, or NULL if there is none now. */
+static struct batch_item *next_item(struct batch_loop *l)
+{
+	struct batch_item *item;
+
+	if (!l->pool.holds_new_items)
+		return next_in_round(l);
+	item = rollout_next(&l->rollout, clock_now_ms());
+	if (l->rollout.next_pass_ms != 0)
+		wake_at(l, l->rollout.next_pass_ms);
+	return item;
+}
+
+/* A rollout starts no new item while it has an obstacle, or while a failure is pending. */
+static void update_hold(struct batch_loop *l)
+{
+	l->pool.holds_new_items = l->rollout.obstacle_count > 0;
+	for (size_t i = 0; i < l->batch->job_count && l->batch->failures_max == 1; i++)
+		l->pool.holds_new_items |= job_is_failing(&l->jobs[i]);
+}
+
+static void stop_for_failures(struct batch_loop *l)
+{
+	if (!l->pool.is_stopping)
+		l->batch->stop = BATCH_TOO_MANY_FAILURES;
+	l->pool.is_stopping = true;
+}
+
+/* Give up the new items. If the obstacles are only running elsewhere, --wait has ended. */
+static void stop_rollout(struct batch_loop *l)
+{
+	if (l->batch->survey.list->state_counts[ITEM_RUNNING] < l->rollout.obstacle_count)
+		stop_for_failures(l);
+	l->pool.is_stopping = true;
 }
 
 /* Count the outcome of a job that is over, and free the job. */
@@ -166,9 +201,10 @@ static void collect(struct batch_loop *l, struct item_job *job)
 	struct once_batch *b = l->batch;
 	struct batch_item *item = job->item;
 	const bool is_done = item->state == ITEM_DONE;
+	const bool is_awaited = l->round == ROUND_ELSEWHERE || rollout_awaits(&l->rollout, item);
 
 	item->is_due = !job->has_run && job->is_item_open;
-	if (item->state == ITEM_RUNNING && l->round == ROUND_ELSEWHERE && has_wait_expired(l))
+	if (item->state == ITEM_RUNNING && is_awaited && has_wait_expired(l))
 		item->is_due = false;
 	b->due_count += item->is_due ? 1 : 0;
 	if (job->has_run && is_done) {
@@ -179,10 +215,9 @@ static void collect(struct batch_loop *l, struct item_job *job)
 		/* If old failures counted, a call could stop before it has reached a new item. */
 		l->failure_streak += job->is_new ? 1 : 0;
 	}
-	if (b->failures_max != 0 && l->failure_streak >= b->failures_max && !l->pool.is_stopping) {
-		b->stop = BATCH_TOO_MANY_FAILURES;
-		l->pool.is_stopping = true;
-	}
+	if (b->failures_max != 0 && l->failure_streak >= b->failures_max)
+		stop_for_failures(l);
+	rollout_note(&l->rollout, item, job->call.run.record.attempt, clock_now_ms());
 	job_end(job);
 }
 
@@ -205,7 +240,10 @@ static void fill_jobs(struct batch_loop *l)
 		item = next_item(l);
 		if (item == NULL)
 			return;
-		job_begin(job, item, /* takes_only_new */ l->round == ROUND_NEW);
+		item->is_due = false;
+		l->batch->due_count--;
+		job_begin(job, item,
+			  /* takes_only_new */ l->round == ROUND_NEW && !pool->holds_new_items);
 		job_advance(job);
 	}
 }
@@ -271,12 +309,17 @@ static void start_flush(struct batch_loop *l)
 
 /* --- Events. */
 
+static void signal_jobs(const struct batch_loop *l, int number)
+{
+	for (size_t i = 0; i < l->batch->job_count; i++)
+		job_signal(&l->jobs[i], number);
+}
+
 /* The first Ctrl-C only stops the batch. Any other termination signal also ends its commands. */
 static void note_signal(struct batch_loop *l, int number)
 {
 	struct job_pool *pool = &l->pool;
 	const bool is_first = l->batch->stop != BATCH_SIGNALED;
-	const uint64_t grace_ms = claim_grace_ms(&pool->session.lease);
 
 	cancel_note(number);
 	l->batch->stop = BATCH_SIGNALED;
@@ -287,8 +330,8 @@ static void note_signal(struct batch_loop *l, int number)
 				  "terminates them)");
 	} else if (pool->end_signal == 0) {
 		pool->end_signal = number;
-		pool->session.patience_ms = num_min(pool->session.patience_ms, grace_ms);
-		l->give_up_ms = clock_now_ms() + grace_ms;
+		l->give_up_ms = pool->session.end_ms = clock_now_ms() + pool->places.grace_ms;
+		signal_jobs(l, number);
 	}
 }
 
@@ -297,36 +340,41 @@ static void read_signals(struct batch_loop *l)
 	struct signalfd_siginfo info;
 
 	while (fd_read(l->signals, &info, sizeof(info)) == sizeof(info))
-		if (info.ssi_signo != SIGCHLD)
+		if (child_signal_kind((int)info.ssi_signo) == CHILD_SIGNAL_TERMINATION)
 			note_signal(l, (int)info.ssi_signo);
-	(void)watchdog_revive(l->pool.watchdog); /* the next signal tries again */
+		else
+			signal_jobs(l, (int)info.ssi_signo);
 }
 
-/* Sleep until l->due_ms or an event, and read the signals and the output that have arrived. */
+/* Sleep until l->due_ms or an event, and read the reports and the signals that have arrived. */
 static void wait_for_events(struct batch_loop *l)
 {
 	const size_t job_count = l->batch->job_count;
 	const uint64_t wait_ms = l->due_ms - num_min(l->due_ms, clock_now_ms());
-	struct pollfd *streams = l->events + EVENT_FIRST_JOB;
+	struct pollfd *places = l->events + EVENT_FIRST_JOB;
+	bool has_read = false;
 
 	l->events[EVENT_SIGNALS] = (struct pollfd){ .fd = l->signals, .events = POLLIN };
 	l->events[EVENT_FLUSH] = (struct pollfd){ .fd = l->flush.fd, .events = POLLIN };
 	l->events[EVENT_READER] =
 		(struct pollfd){ .fd = l->pool.printer == NULL ? -1 : l->pool.awaited_fd,
 				 .events = POLLOUT };
-	for (size_t i = 0; i < 2 * job_count; i++) {
-		const struct item_job *job = &l->jobs[i / 2];
+	for (size_t i = 0; i < job_count; i++) {
+		const struct item_job *job = &l->jobs[i];
 
-		streams[i] =
-			job->state == JOB_RUNNING
-				? item_process_event(&job->process, STDOUT_FILENO + (int)(i % 2))
-				: (struct pollfd){ .fd = -1 };
+		places[i] =
+			(struct pollfd){ .fd = job->state == JOB_RUNNING ? job->place.socket : -1,
+					 .events = POLLIN };
 	}
-	(void)poll(l->events, EVENT_FIRST_JOB + 2 * job_count, (int)num_min(wait_ms, INT_MAX));
-	for (size_t i = 0; i < 2 * job_count; i++)
-		if (streams[i].revents != 0)
-			item_process_read(&l->jobs[i / 2].process, STDOUT_FILENO + (int)(i % 2));
-	if (l->events[EVENT_SIGNALS].revents != 0)
+	(void)poll(l->events, EVENT_FIRST_JOB + job_count, (int)num_min(wait_ms, INT_MAX));
+	for (size_t i = 0; i < job_count; i++) {
+		if (places[i].revents != 0) {
+			job_read_place(&l->jobs[i]);
+			has_read = true;
+		}
+	}
+	/* A signal that has come before a report may be the reason for the command's exit. */
+	if (has_read || l->events[EVENT_SIGNALS].revents != 0)
 		read_signals(l);
 }
 
@@ -335,16 +383,18 @@ static void show_activity(struct batch_loop *l)
 {
 	struct once_batch *b = l->batch;
 	const size_t awaited_count = b->survey.list->state_counts[ITEM_RUNNING];
+	const bool is_only_waiting = l->round == ROUND_ELSEWHERE || l->rollout.next_pass_ms != 0;
 	const uint64_t now_ms = clock_now_ms();
 
 	if (b->on_progress != NULL) {
-		if (now_ms >= l->progress_ms) {
-			if (l->pool.printer == NULL && spool_is_writable(STDERR_FILENO))
-				b->on_progress(b);
+		if (now_ms >= l->progress_ms && l->pool.printer == NULL &&
+		    spool_is_writable(STDERR_FILENO) &&
+		    item_place_setup_admits_progress(&l->pool.places)) {
+			b->on_progress(b);
 			l->progress_ms = now_ms + PROGRESS_MS;
 		}
-		wake_at(l, l->progress_ms);
-	} else if (l->round == ROUND_ELSEWHERE && awaited_count > 0 && !l->call->is_quiet &&
+		wake_at(l, now_ms < l->progress_ms ? l->progress_ms : now_ms + PROGRESS_MS);
+	} else if (is_only_waiting && awaited_count > 0 && !l->call->is_quiet &&
 		   wait_notice_is_due(&l->notice, now_ms)) {
 		log_error("waiting for %zu %s elsewhere", awaited_count,
 			  awaited_count == 1 ? "item that is running" : "items that are running");
@@ -357,6 +407,7 @@ static void advance_jobs(struct batch_loop *l)
 {
 	struct item_job *const end = l->jobs + l->batch->job_count;
 
+	update_hold(l);
 	/* As in send_group, results come first. */
 	for (struct item_job *job = l->jobs; job < end; job++)
 		if (job->state == JOB_STORING)
@@ -367,6 +418,7 @@ static void advance_jobs(struct batch_loop *l)
 	for (struct item_job *job = l->jobs; job < end; job++)
 		if (job->state == JOB_OVER)
 			collect(l, job);
+	update_hold(l);
 }
 
 static void wake_for_jobs(struct batch_loop *l)
@@ -394,6 +446,8 @@ static void run_loop(struct batch_loop *l)
 		if (l->pool.is_stopping != was_stopping)
 			wake_at(l, 0); /* a job that waits for a retry must learn of that */
 		b->running_count = b->job_count - count_jobs(l, JOB_FREE);
+		if (b->running_count == 0 && b->due_count > 0 && rollout_is_stuck(&l->rollout))
+			stop_rollout(l);
 		if (b->running_count == 0 && (b->due_count == 0 || l->pool.is_stopping))
 			return;
 		show_activity(l);
@@ -401,46 +455,78 @@ static void run_loop(struct batch_loop *l)
 	}
 }
 
-/* Run the jobs while signals are blocked. Return the status of an error, which has been logged. */
-static enum exit_code run_jobs(struct batch_loop *l)
+/* Create the jobs, run the loop, and wait for the exit of the places. */
+static void run_jobs(struct batch_loop *l)
 {
 	const size_t job_count = l->batch->job_count;
-	sigset_t signals = child_termination_signals(), old_mask;
 
-	sigaddset(&signals, SIGCHLD);
-	l->signals = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
-	if (l->signals < 0)
-		return command_report_errno(l->call->run.key, "cannot wait for signals", -errno);
-	command_block_signals(&old_mask);
-	(void)sigprocmask(SIG_BLOCK, &signals, NULL); /* cannot fail with these arguments */
 	if (job_count > JOBS_WITHIN_FD_LIMIT)
 		fd_raise_limit();
 	l->jobs = mem_zalloc(job_count, sizeof(l->jobs[0]));
-	l->events = mem_zalloc(EVENT_FIRST_JOB + 2 * job_count, sizeof(l->events[0]));
+	l->events = mem_zalloc(EVENT_FIRST_JOB + job_count, sizeof(l->events[0]));
 	for (size_t i = 0; i < job_count; i++)
 		job_init(&l->jobs[i], &l->pool);
+	if (l->batch->failures_max == 1)
+		rollout_init(&l->rollout, l->batch->survey.list);
+	l->wait_start_ms = clock_now_ms();
+	wait_notice_init(&l->notice, l->wait_start_ms);
 	run_loop(l);
 	log_progress_end();
 	read_signals(l);
 	for (size_t i = 0; i < job_count; i++)
+		item_place_dismiss(&l->jobs[i].place);
+	for (size_t i = 0; i < job_count; i++)
 		job_release(&l->jobs[i]);
+	rollout_release(&l->rollout);
 	mem_free(l->jobs);
 	mem_free(l->events);
+}
+
+/* Run the jobs while signals are blocked. Return the status of an error, which has been logged. */
+static enum exit_code run_with_signals(struct batch_loop *l)
+{
+	const sigset_t forwarded = child_forwarded_signals();
+	const sigset_t termination = child_termination_signals();
+
+	l->signals = signalfd(-1, &forwarded, SFD_CLOEXEC | SFD_NONBLOCK);
+	l->termination = signalfd(-1, &termination, SFD_CLOEXEC | SFD_NONBLOCK);
+	if (l->signals < 0 || l->termination < 0) {
+		l->pool.error =
+			command_report_errno(l->call->run.key, "cannot wait for signals", -errno);
+	} else {
+		child_restore_sigchld();
+		command_block_signals(NULL);
+		store_wake_on(l->call->run.store, l->termination);
+		run_jobs(l);
+		store_wake_on(l->call->run.store, -1);
+		/* timeout(1) sends its signal twice, and the copy must not suppress the summary. */
+		if (l->batch->stop != BATCH_SIGNALED)
+			(void)sigprocmask(SIG_UNBLOCK, &termination, NULL);
+	}
 	fd_release(l->signals);
-	/* timeout(1) sends its signal twice, and the copy must not suppress the summary. */
-	if (l->batch->stop != BATCH_SIGNALED)
-		(void)sigprocmask(SIG_SETMASK, &old_mask, NULL);
+	fd_release(l->termination);
 	return l->pool.error;
 }
 
-/* Obtain the lease and the watchdog, and run the items that are due. */
+/* Held output stays together, and that of a failure is no result. Here, neither can matter. */
+static bool is_live(const struct once_batch *b)
+{
+	return b->job_count == 1 && output_relay_is_same_file(STDOUT_FILENO, STDERR_FILENO);
+}
+
+/* Obtain the lease, and run the items that are due. */
 static enum exit_code run_due_items(struct once_batch *b)
 {
 	const struct once_call *call = b->survey.template->call;
-	const int liveness_fd = store_options_liveness(call->run.options, STORE_DEFAULT_LOCAL);
+	const struct store_options *options = call->run.options;
+	const int liveness_fd = store_options_liveness(options, STORE_DEFAULT_LOCAL);
 	struct batch_loop l = { .batch = b,
 				.call = call,
-				.pool = { .survey = &b->survey },
+				.pool = { .survey = &b->survey,
+					  .places = { .options = call->options,
+						      .liveness_fd = liveness_fd,
+						      .hides_user = !options->passes_credentials,
+						      .is_live = is_live(b) } },
 				.flush = { .fd = -1 },
 				.give_up_ms = UINT64_MAX,
 				.progress_ms = b->start_ms + FIRST_PROGRESS_MS,
@@ -451,15 +537,14 @@ static enum exit_code run_due_items(struct once_batch *b)
 	store_set_liveness(call->run.store, liveness_fd);
 	if (code == EXIT_YES)
 		code = batch_session_open(&l.pool.session, call);
-	/* The watchdog keeps a local store from declaring a crash while a command still lives. */
+	l.pool.places.grace_ms = claim_grace_ms(&l.pool.session.lease);
 	if (code == EXIT_YES)
-		r = watchdog_open_keeping(&l.pool.watchdog, b->job_count,
-					  claim_grace_ms(&l.pool.session.lease), liveness_fd);
+		r = item_place_setup_open(&l.pool.places);
 	if (r < 0)
-		code = command_report_errno(call->run.key, "cannot start the watchdog", r);
+		code = command_report_errno(call->run.key, "cannot start a process", r);
 	if (code == EXIT_YES)
-		code = run_jobs(&l);
-	watchdog_free(l.pool.watchdog);
+		code = run_with_signals(&l);
+	item_place_setup_close(&l.pool.places);
 	batch_session_close(&l.pool.session);
 	fd_release(liveness_fd);
 	return code;

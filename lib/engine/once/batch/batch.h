@@ -1,10 +1,10 @@
 /*
- * Runs the items of `once each`, several at a time, in one process with one connection to the store
- * and one lease. Other hosts may work on the same list at the same time.
+ * Runs the items of `once each`, several at a time, with one connection to the store and
+ * one lease. Other hosts may work on the same list at the same time.
  *
  * Each call tries every unfinished item once: first the new ones in the order of the list, then
  * those that have failed or crashed, and last those that were running elsewhere, if they fail
- * there.
+ * there. engine/once/batch/rollout.h describes the exception.
  */
 #ifndef ENGINE_ONCE_BATCH_BATCH_H
 #define ENGINE_ONCE_BATCH_BATCH_H

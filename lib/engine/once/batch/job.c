@@ -12,22 +12,24 @@
 #include <unistd.h>
 
 #include "base/num.h"
+#include "engine/once/batch/placeholders.h"
 #include "engine/once/claim.h"
 #include "os/clock.h"
 #include "os/log.h"
-#include "process/shell.h"
 
 #include "base/banned.h"
 
 void job_init(struct item_job *job, struct job_pool *pool)
 {
 	*job = (struct item_job){ .pool = pool, .due_ms = UINT64_MAX };
+	item_place_init(&job->place, &pool->places);
 	spool_init(&job->spool);
 }
 
 void job_release(struct item_job *job)
 {
-	spool_release(&job->spool);
+	item_place_release(&job->place);
+	spool_reset(&job->spool);
 }
 
 void job_pool_fail(struct job_pool *pool, enum exit_code code)
@@ -48,13 +50,12 @@ void job_begin(struct item_job *job, struct batch_item *item, bool takes_only_ne
 		.pool = pool,
 		.spool = job->spool,
 		.takes_only_new = takes_only_new,
-		.process = { .command = c, .spool = &job->spool, .watchdog = pool->watchdog }
+		.place = job->place,
 	};
 	item_open_call(pool->survey->template, item, &job->call);
 	command_init_without_input(c, job->call.options, job->call.run.key);
 	c->key = job->call.run.key;
 	c->id = job->call.run.record.id;
-	c->hides_user = !job->call.run.options->passes_credentials;
 }
 
 void job_end(struct item_job *job)
@@ -107,17 +108,15 @@ static enum item_job_state conclude_probe(struct item_job *job)
 /* Decide what follows an attempt that has ended, and whose work is durable if it has exited. */
 static enum item_job_state conclude_attempt(struct item_job *job)
 {
-	struct once_command *c = &job->command;
+	enum attempt_verdict verdict;
 
 	if (job->is_probing)
 		return conclude_probe(job);
-	command_doubt_status(c);
+	verdict = command_judge(&job->command, ATTEMPT_OF_KEY);
 	job->outcome = outcome_of(job);
 	job->follows_doubt = job->outcome == REQUEST_CRASHED;
 	/* Without its claim, another call may be running the item. */
-	job->will_retry = command_wants_retry(c) && !job->pool->is_stopping && job->lease.id != 0;
-	if (job->follows_doubt && !once_call_may_rerun(&job->call))
-		job->will_retry = false;
+	job->will_retry = verdict == ATTEMPT_RETRY && !job->pool->is_stopping && job->lease.id != 0;
 	if (!job->will_retry)
 		return JOB_STORING;
 	if (job->follows_doubt)
@@ -147,34 +146,53 @@ static enum item_job_state conclude_unstarted(struct item_job *job)
 static enum item_job_state start(struct item_job *job, char *const *argv)
 {
 	struct once_command *c = &job->command;
-	const char *program = job->pool->survey->template->call->argv[0];
-	struct err err;
 	int r;
 
 	job->has_run = true;
-	job->has_lost_write = false;
+	job->has_ended = job->has_lost_write = false;
 	job->start_ms = clock_now_ms();
 	c->run.argv = argv;
-	c->run.grace_ms = claim_grace_ms(&job->pool->session.lease);
 	c->attempt = job->call.run.record.attempt;
+	c->result = (struct recorded_result){};
 	if (job->pool->end_signal != 0) {
-		c->result =
-			(struct recorded_result){ .code = 128U + (unsigned)job->pool->end_signal };
+		c->result.code = 128U + (unsigned)job->pool->end_signal;
 		return conclude_unstarted(job);
 	}
-	r = item_process_start(&job->process);
+	r = item_place_start(&job->place, c);
 	if (r == 0)
 		return JOB_RUNNING;
-	(void)child_explain(argv[0], r, &err);
-	/* Unless the item itself is the cause, every other item would fail in the same way. */
-	if (r == -E2BIG || (program != NULL && strstr(program, "{}") != NULL))
-		log_error_cause(&err, "%s: cannot run %s", c->name,
-				shell_redact_program(argv[0]).text);
-	else if (!job->pool->is_stopping) {
-		log_error_cause(&err, "cannot run %s", shell_redact_program(argv[0]).text);
-		job_pool_fail(job->pool, EXIT_NO);
-	}
+	c->result.code = exit_not_run(r);
+	(void)command_report_errno(c->name, "cannot start a process", r);
+	job_pool_fail(job->pool, EXIT_NO);
 	return conclude_unstarted(job);
+}
+
+static size_t count_words(char *const *words)
+{
+	size_t count = 0;
+
+	while (words[count] != nullptr)
+		count++;
+	return count;
+}
+
+/* Return the words of the probe. Its $1 is the item, which any operands of -c follow. */
+static char **probe_words(struct item_job *job)
+{
+	const struct item_template *t = job->pool->survey->template;
+	struct arena *arena = &job->call.run.texts;
+	char *const *shell =
+		command_probe_words(job->call.options, arena, /* discards_output */ false);
+	const size_t shell_count = count_words(shell);
+	const size_t operand_count = t->text == nullptr ? 0 : count_words(t->call->argv);
+	char *const *operands = job->call.argv + count_words(job->call.argv) - operand_count;
+	char **words = arena_zalloc(arena, shell_count + operand_count + 3, sizeof(words[0]));
+
+	memcpy(words, shell, shell_count * sizeof(words[0]));
+	words[shell_count] = shell[0]; /* $0 */
+	words[shell_count + 1] = arena_copy(arena, span_str(job->item->text));
+	memcpy(words + shell_count + 2, operands, operand_count * sizeof(words[0]));
+	return words;
 }
 
 static enum item_job_state read_record(struct item_job *job)
@@ -209,7 +227,7 @@ static enum item_job_state read_record(struct item_job *job)
 	job->is_probing = job->follows_doubt && !once_call_may_rerun(call);
 	if (!job->is_probing)
 		return JOB_CLAIMING;
-	return start(job, command_probe_words(call->options, &call->run.texts, false));
+	return start(job, probe_words(job));
 }
 
 /* Send the claim. A repetition must not count as another attempt, and may find the first copy. */
@@ -245,6 +263,13 @@ static enum item_job_state give_up_claim(struct item_job *job)
 	return JOB_STORING;
 }
 
+static bool may_claim(const struct item_job *job)
+{
+	const bool is_held = job->pool->holds_new_items && job->is_new && !job->has_run;
+
+	return !job->pool->is_stopping && !is_held;
+}
+
 static enum item_job_state claim(struct item_job *job)
 {
 	struct batch_session *session = &job->pool->session;
@@ -252,7 +277,7 @@ static enum item_job_state claim(struct item_job *job)
 	bool is_ours = false;
 
 	/* A claim that may have been applied must get a result, or it would count as a crash. */
-	if (job->pool->is_stopping && !job->is_answered && !job->call.run.record.has_lost_response)
+	if (!may_claim(job) && !job->is_answered && !job->call.run.record.has_lost_response)
 		return give_up_claim(job);
 	result = send_claim(job, &is_ours);
 	if (result == STORE_REFUSED && batch_session_has_lost_lease(session))
@@ -271,15 +296,49 @@ static enum item_job_state claim(struct item_job *job)
 	return JOB_OVER;
 }
 
+/* Unless the item itself is the cause, every other item would fail to start in the same way. */
+static void note_start_error(struct item_job *job, int error)
+{
+	const char *program = job->pool->survey->template->call->argv[0];
+
+	if (error == -ENOSYS)
+		job_pool_fail(job->pool, EXIT_UNAVAILABLE);
+	else if (error != -E2BIG && (program == nullptr || !placeholders_occur(program)))
+		job_pool_fail(job->pool, EXIT_NO);
+}
+
 static enum item_job_state run(struct item_job *job)
 {
-	if (job->pool->end_signal != 0)
-		item_process_stop(&job->process, job->pool->end_signal);
-	if (!item_process_poll(&job->process, &job->due_ms))
+	struct job_pool *pool = job->pool;
+	struct recorded_result *r = &job->command.result;
+
+	if (item_place_has_messages(&job->place) && pool->printer == NULL &&
+	    spool_is_writable(STDERR_FILENO))
+		item_place_log_messages(&job->place);
+	if (!job->has_ended)
 		return JOB_RUNNING;
+	if (job->place.start_error < 0) {
+		note_start_error(job, job->place.start_error);
+		return conclude_unstarted(job);
+	}
+	/* A shutdown signals the command too, which may exit with 0 before its place has heard. */
+	if (pool->end_signal != 0 && r->end == RECORDED_EXITED)
+		*r = (struct recorded_result){ .end = RECORDED_KILLED,
+					       .code = child_cut_short_code(r->code,
+									    pool->end_signal),
+					       .end_signal = pool->end_signal };
 	if (job->command.result.end == RECORDED_EXITED && !job->call.skips_flush)
 		return JOB_EXITED;
 	return conclude_attempt(job);
+}
+
+static enum item_job_state conclude_storing(struct item_job *job, bool is_stored)
+{
+	job->is_stored = is_stored;
+	job->will_retry = job->will_retry && is_stored;
+	if (!job->will_retry)
+		job->lease.id = 0;
+	return JOB_PRINTING;
 }
 
 static enum item_job_state store(struct item_job *job)
@@ -295,11 +354,7 @@ static enum item_job_state store(struct item_job *job)
 		result = request_record_forget(&call->run.record, &is_ours);
 	if (result != STORE_DONE && awaits_store(job, result))
 		return JOB_STORING;
-	job->is_stored = result == STORE_DONE && is_ours;
-	job->will_retry = job->will_retry && job->is_stored;
-	if (!job->will_retry)
-		job->lease.id = 0;
-	return JOB_PRINTING;
+	return conclude_storing(job, result == STORE_DONE && is_ours);
 }
 
 static bool has_succeeded(const struct item_job *job)
@@ -340,14 +395,15 @@ static bool deliver(struct item_job *job)
 {
 	struct job_pool *pool = job->pool;
 	struct spool *spool = &job->spool;
+	const bool has_message = !has_succeeded(job) || item_place_has_messages(&job->place);
 	int fd;
 
 	if (pool->printer != NULL && pool->printer != job)
 		return false;
 	/* Only the output of a success is a result. */
 	fd = spool_deliver(spool, has_succeeded(job) ? STDOUT_FILENO : STDERR_FILENO);
-	if (fd < 0 && !has_succeeded(job) && !spool_is_writable(STDERR_FILENO))
-		fd = STDERR_FILENO; /* a message follows */
+	if (fd < 0 && has_message && !spool_is_writable(STDERR_FILENO))
+		fd = STDERR_FILENO;
 	/* After a termination signal, a reader that has stalled must not delay the exit. */
 	if (fd >= 0 && (pool->end_signal == 0 || spool_is_writable(fd))) {
 		pool->printer = job;
@@ -355,6 +411,7 @@ static bool deliver(struct item_job *job)
 		return false;
 	}
 	pool->printer = NULL;
+	item_place_log_messages(&job->place);
 	if (spool->hold_error < 0)
 		job_pool_fail(pool, command_report_errno(job->command.name, HELD_OUTPUT_FAILURE,
 							 spool->hold_error));
@@ -396,8 +453,10 @@ static bool needs_store(const struct item_job *job)
 
 bool job_has_request(const struct item_job *job)
 {
-	return needs_store(job) && !job->is_offered &&
-	       clock_now_ms() >= job->pool->session.retry_ms;
+	const struct batch_session *session = &job->pool->session;
+
+	return needs_store(job) && !job->is_offered && !batch_session_is_down(session) &&
+	       clock_now_ms() >= session->retry_ms;
 }
 
 /* Only the first claim of an item joins a group, and only if it replaces no result with a lease. */
@@ -406,7 +465,7 @@ static void offer_claim(struct item_job *job, struct request_group *group)
 	struct request_record *record = &job->call.run.record;
 	const struct lease *lease = &job->pool->session.lease;
 
-	if (job->pool->is_stopping || lease->id == 0)
+	if (!may_claim(job) || lease->id == 0)
 		return;
 	if (job->command.retry > 0 || request_record_lease(record) != 0)
 		return;
@@ -429,11 +488,22 @@ void job_offer_request(struct item_job *job, struct request_group *group)
 		claim_add_result(&job->call, &job->command, job->outcome, group, &job->is_answered);
 }
 
+/* Let the job's request fail without sending it. */
+static enum item_job_state drop_request(struct item_job *job)
+{
+	if (job->state == JOB_STORING)
+		return conclude_storing(job, /* is_stored */ false);
+	return job->state == JOB_CLAIMING ? give_up_claim(job) : JOB_OVER;
+}
+
 static enum item_job_state next_state(struct item_job *job)
 {
 	const bool may_send = job->is_offered && clock_now_ms() >= job->pool->session.retry_ms;
+	const bool has_request = needs_store(job) && !job->is_answered;
 
-	if (needs_store(job) && !job->is_answered && !may_send)
+	if (has_request && batch_session_is_down(&job->pool->session))
+		return drop_request(job);
+	if (has_request && !may_send)
 		return job->state;
 	switch (job->state) {
 	case JOB_READING:
@@ -470,6 +540,8 @@ static void keep_claim(struct item_job *job)
 		return;
 	if (needs_store(job))
 		return;
+	if (job->pool->end_signal != 0)
+		return; /* a store that hangs would delay the exit for each job */
 	if (now_ms >= job->renewal_ms) {
 		delay_ms = claim_renew(&job->call, &job->lease);
 		if (delay_ms == UINT64_MAX) {
@@ -479,6 +551,31 @@ static void keep_claim(struct item_job *job)
 		job->renewal_ms = clock_now_ms() + delay_ms;
 	}
 	job->due_ms = num_min(job->due_ms, job->renewal_ms);
+}
+
+void job_read_place(struct item_job *job)
+{
+	job->has_ended = item_place_read(&job->place, &job->command, &job->spool);
+}
+
+void job_signal(const struct item_job *job, int number)
+{
+	if (job->state == JOB_RUNNING && !job->has_ended)
+		item_place_signal(&job->place, number);
+}
+
+bool job_is_failing(const struct item_job *job)
+{
+	const struct once_command *c = &job->command;
+
+	if (job->state == JOB_FREE || !job->has_run)
+		return false;
+	if (job->state != JOB_RUNNING || job->has_ended)
+		return c->result.code != 0;
+	/* A command that has failed or passed its limit may have processes that are slow to end. */
+	if (c->options->limit_ms != 0 && clock_now_ms() >= job->start_ms + c->options->limit_ms)
+		return true;
+	return c->retry > 0 || job->place.has_warned;
 }
 
 void job_advance(struct item_job *job)

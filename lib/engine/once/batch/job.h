@@ -7,7 +7,7 @@
 #define ENGINE_ONCE_BATCH_JOB_H
 
 #include "client/recipes/request_group.h"
-#include "engine/once/batch/process.h"
+#include "engine/once/batch/place.h"
 #include "engine/once/batch/session.h"
 #include "engine/once/batch/survey.h"
 
@@ -28,9 +28,10 @@ enum item_job_state {
 struct job_pool {
 	const struct batch_survey *survey;
 	struct batch_session session;
-	struct watchdog *watchdog;
+	struct item_place_setup places;
 	enum exit_code error; /* of the first logged failure that is not an item's own */
 	bool is_stopping; /* no further item or retry starts */
+	bool holds_new_items; /* for now, no item without a record starts */
 	int end_signal; /* the commands are being terminated because of this signal; or 0 */
 	const struct item_job *printer; /* the job whose output is partly written, or NULL */
 	int awaited_fd; /* if there is one: the descriptor that must become writable */
@@ -46,10 +47,11 @@ struct item_job {
 	bool has_lost_write; /* set by the caller: no later flush can confirm the current attempt */
 	uint64_t start_ms; /* of the latest attempt */
 	uint64_t due_ms; /* when job_advance is due without an event; UINT64_MAX: never */
-	struct item_process process; /* while JOB_RUNNING, the caller waits for its events */
+	struct item_place
+		place; /* while JOB_RUNNING, call job_read_place if its socket is readable */
+	struct once_call call;
 	/* private */
 	struct job_pool *pool;
-	struct once_call call;
 	struct once_command command;
 	struct spool spool;
 	struct lease lease; /* of the claim; its ID is 0 if there is none */
@@ -57,6 +59,7 @@ struct item_job {
 	uint64_t renewal_ms; /* of a lease that is not the batch's */
 	uint64_t resume_ms; /* the end of JOB_PAUSED */
 	enum request_state outcome; /* the state to store */
+	bool has_ended; /* in JOB_RUNNING: the place has reported the attempt */
 	bool takes_only_new, is_probing, will_retry, is_stored;
 	bool is_offered, is_answered; /* its request has had its chance in a group, and is done */
 	bool is_claim_pending; /* the record holds a claim that the store has not acknowledged */
@@ -68,6 +71,15 @@ void job_release(struct item_job *job);
 
 /* Give an item to a free job. With takes_only_new, the job ends if the item has a record. */
 void job_begin(struct item_job *job, struct batch_item *item, bool takes_only_new);
+
+/* Read from the job's place. The caller must read its signals before the next job_advance. */
+void job_read_place(struct item_job *job);
+
+/* Pass a signal to the job's command, if that is running. */
+void job_signal(const struct item_job *job, int number);
+
+/* Return whether the job has an item whose attempt has failed, or is about to count as failed. */
+bool job_is_failing(const struct item_job *job);
 
 /* Do all that needs no waiting, and set job->due_ms. */
 void job_advance(struct item_job *job);

@@ -5,6 +5,7 @@
 
 #include "base/num.h"
 #include "engine/once/claim.h"
+#include "os/cancel.h"
 #include "os/clock.h"
 #include "os/log.h"
 
@@ -15,6 +16,7 @@ enum exit_code batch_session_open(struct batch_session *s, const struct once_cal
 	enum exit_code code;
 
 	*s = (struct batch_session){ .store = call->run.store,
+				     .end_ms = UINT64_MAX,
 				     .patience_ms = call->has_default_wait ? CLAIM_RESULT_WAIT_MS
 									   : call->wait_ms };
 	code = claim_grant(call, &s->lease);
@@ -40,6 +42,8 @@ uint64_t batch_session_renew(struct batch_session *s)
 		return UINT64_MAX;
 	if (clock_now_ms() < s->renewal_retry_ms)
 		return s->renewal_retry_ms;
+	if (batch_session_is_down(s))
+		return s->down_until_ms;
 	result = lease_renew_if_due(&s->lease, &err);
 	if (result == STORE_REFUSED) {
 		s->lease.id = 0;
@@ -49,6 +53,11 @@ uint64_t batch_session_renew(struct batch_session *s)
 		return clock_now_ms() + lease_due_ms(&s->lease) + 1;
 	s->renewal_retry_ms = clock_now_ms() + CLAIM_RETRY_MS;
 	return s->renewal_retry_ms;
+}
+
+bool batch_session_is_down(const struct batch_session *s)
+{
+	return s->has_given_up && clock_now_ms() < s->down_until_ms;
 }
 
 enum store_result batch_session_ensure_lease(struct batch_session *s, struct err *err)
@@ -80,8 +89,11 @@ enum exit_code batch_session_fail(struct batch_session *s, uint64_t *since_ms,
 {
 	const uint64_t now_ms = clock_now_ms();
 
+	if (cancel_pending_signal() != 0)
+		return EXIT_YES; /* the signal may have interrupted the request */
 	if (result != STORE_UNAVAILABLE && result != STORE_UNKNOWN)
 		return store_report(result, err);
+	s->down_until_ms = now_ms + CLAIM_RETRY_MS;
 	if (s->has_given_up)
 		return EXIT_UNAVAILABLE;
 	/* Warn again only if the store has worked for a long time since the last failure. */
@@ -89,7 +101,7 @@ enum exit_code batch_session_fail(struct batch_session *s, uint64_t *since_ms,
 		s->has_warned = false;
 	if (*since_ms == 0)
 		*since_ms = now_ms;
-	if (now_ms - *since_ms >= s->patience_ms) {
+	if (now_ms - *since_ms >= s->patience_ms || now_ms >= s->end_ms) {
 		s->has_given_up = true;
 		s->retry_ms = 0;
 		return store_report(STORE_UNAVAILABLE, err);

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/array.h"
@@ -16,35 +17,88 @@
 
 #include "base/banned.h"
 
-enum {
-	PIECE_BYTES = 1 << 16,
-	PIECES_PER_CALL = 64 /* the caller has other work between the calls */
-};
+constexpr size_t START_BYTES = 1 << 16;
+constexpr size_t PIECE_BYTES = 1 << 16;
+constexpr int PIECES_PER_CALL = 64; /* the caller has other work between the calls */
 
 void spool_init(struct spool *s)
 {
-	*s = (struct spool){ .streams = { { .fd = -1 }, { .fd = -1 } } };
-}
-
-void spool_release(struct spool *s)
-{
+	*s = (struct spool){};
 	for (size_t i = 0; i < ARRAY_COUNT(s->streams); i++)
-		fd_release(s->streams[i].fd);
+		s->streams[i] = (struct spool_stream){ .start = BUF_INIT(START_BYTES), .fd = -1 };
 }
 
 void spool_add(struct spool *s, int stream, struct span bytes)
 {
 	struct spool_stream *held = &s->streams[stream - STDOUT_FILENO];
+	const size_t start_size = num_min(bytes.len, buf_left(&held->start));
 
 	if (s->hold_error < 0 || bytes.len == 0)
 		return;
+	buf_add(&held->start, span_of(bytes.data, start_size));
+	held->size += start_size;
+	held->is_line_open = bytes.data[bytes.len - 1] != '\n';
+	bytes = span_from(bytes, start_size);
+	if (bytes.len == 0)
+		return;
 	if (held->fd < 0)
 		held->fd = file_open_temporary();
-	s->hold_error = held->fd < 0 ? held->fd : fd_write_at(held->fd, bytes, held->size);
-	if (s->hold_error < 0)
-		return;
-	held->size += bytes.len;
-	held->is_line_open = bytes.data[bytes.len - 1] != '\n';
+	s->hold_error =
+		held->fd < 0 ? held->fd : fd_write_at(held->fd, bytes, held->size - START_BYTES);
+	if (s->hold_error == 0)
+		held->size += bytes.len;
+}
+
+int64_t spool_read(const struct spool *s, int stream, uint64_t offset, void *bytes, size_t size)
+{
+	const struct spool_stream *held = &s->streams[stream - STDOUT_FILENO];
+	int64_t n;
+
+	if (offset >= held->size)
+		return 0;
+	if (offset < held->start.size) {
+		size = num_min(size, held->start.size - offset);
+		memcpy(bytes, held->start.data + offset, size);
+		return (int64_t)size;
+	}
+	n = fd_read_at(held->fd, bytes, num_min(size, held->size - offset), offset - START_BYTES);
+	return n == 0 ? -EIO : n;
+}
+
+void spool_pack(const struct spool *s, struct packet *p)
+{
+	buf_add(&p->bytes, span_of(s, sizeof(*s)));
+	for (size_t i = 0; i < ARRAY_COUNT(s->streams); i++) {
+		packet_add_bytes(p, buf_span(&s->streams[i].start));
+		if (s->streams[i].fd >= 0)
+			p->fds[p->fd_count++] = s->streams[i].fd;
+	}
+}
+
+void spool_unpack(struct spool *s, const struct packet *p, struct span *rest)
+{
+	size_t used_count = 0;
+
+	packet_take(rest, s, sizeof(*s));
+	for (size_t i = 0; i < ARRAY_COUNT(s->streams); i++) {
+		struct spool_stream *held = &s->streams[i];
+
+		buf_init(&held->start, START_BYTES);
+		buf_add(&held->start, packet_take_bytes(rest));
+		if (held->fd < 0)
+			continue;
+		held->fd = used_count < p->fd_count ? p->fds[used_count++] : -1;
+		if (held->fd < 0) { /* the kernel has dropped the descriptor */
+			held->size = held->start.size;
+			s->hold_error = -EMFILE;
+		}
+	}
+}
+
+/* In a log, the next item or message must start on its own line. Data stays as it is. */
+bool spool_ends_lines(int fd)
+{
+	return fd == STDERR_FILENO || isatty(fd);
 }
 
 bool spool_is_writable(int fd)
@@ -53,14 +107,14 @@ bool spool_is_writable(int fd)
 }
 
 /* Write a part of one piece. Return its size, which may be 0, or a negative errno. */
-static int64_t send_piece(struct spool_stream *held, struct shared_writer *writer)
+static int64_t send_piece(struct spool *s, int stream, struct shared_writer *writer)
 {
+	struct spool_stream *held = &s->streams[stream - STDOUT_FILENO];
 	char piece[PIECE_BYTES];
-	const size_t size = (size_t)num_min(sizeof(piece), held->size - held->sent);
-	int64_t n = fd_read_at(held->fd, piece, size, held->sent);
+	int64_t n = spool_read(s, stream, held->sent, piece, sizeof(piece));
 
 	if (n <= 0)
-		return n == 0 ? -EIO : n;
+		return n;
 	n = shared_writer_write(writer, span_of(piece, (size_t)n));
 	held->sent += n > 0 ? (uint64_t)n : 0;
 	return n;
@@ -75,14 +129,13 @@ static bool deliver_stream(struct spool *s, int stream, int fd)
 
 	if (held->sent == held->size)
 		return true;
-	/* In a log, the next item or message must start on its own line. Data stays as it is. */
-	if (held->is_line_open && (fd == STDERR_FILENO || isatty(fd)))
+	if (held->is_line_open && spool_ends_lines(fd))
 		spool_add(s, stream, SPAN_LITERAL("\n"));
 	if (!spool_is_writable(fd))
 		return false;
 	log_progress_end();
 	for (int i = 0; i < PIECES_PER_CALL && n > 0 && held->sent < held->size; i++)
-		n = send_piece(held, &writer);
+		n = send_piece(s, stream, &writer);
 	shared_writer_release(&writer);
 	if (n < 0)
 		held->sent = held->size;
@@ -101,11 +154,8 @@ int spool_deliver(struct spool *s, int out_fd)
 void spool_reset(struct spool *s)
 {
 	for (size_t i = 0; i < ARRAY_COUNT(s->streams); i++) {
-		struct spool_stream *held = &s->streams[i];
-
-		if (held->size > 0)
-			(void)!ftruncate(held->fd, 0); /* this only frees the space */
-		*held = (struct spool_stream){ .fd = held->fd };
+		buf_release(&s->streams[i].start);
+		fd_release(s->streams[i].fd);
 	}
-	s->hold_error = s->write_error = 0;
+	spool_init(s);
 }

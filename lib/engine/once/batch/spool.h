@@ -1,16 +1,17 @@
 /*
- * Collects the output of one item of a batch in temporary files, and then delivers it in one piece,
- * without waiting for a slow reader.
+ * Collects the output of one item of a batch, and then delivers it in one piece, without
+ * waiting for a slow reader. The start of each stream stays in memory, and the rest goes to TMPDIR.
  */
 #ifndef ENGINE_ONCE_BATCH_SPOOL_H
 #define ENGINE_ONCE_BATCH_SPOOL_H
 
 #include <stdint.h>
 
-#include "base/span.h"
+#include "process/packet.h"
 
 struct spool_stream {
-	int fd; /* opened by the first output, and reused for later items; or negative */
+	struct buf start;
+	int fd; /* a file with the rest; or negative */
 	uint64_t size, sent;
 	bool is_line_open;
 };
@@ -21,10 +22,17 @@ struct spool {
 };
 
 void spool_init(struct spool *s);
-void spool_release(struct spool *s);
 
 /* Append bytes that the command has written to stream 1 or 2. */
 void spool_add(struct spool *s, int stream, struct span bytes);
+
+/* Copy up to `size` bytes of stream 1 or 2. Return their count, 0 at the end, or -errno. */
+[[nodiscard]] int64_t spool_read(const struct spool *s, int stream, uint64_t offset, void *bytes,
+				 size_t size);
+
+/* Pass the output and the errors to an empty spool of another process, which gets the files too. */
+void spool_pack(const struct spool *s, struct packet *p);
+void spool_unpack(struct spool *s, const struct packet *p, struct span *rest);
 
 /*
  * Write the next part of the output: standard output to out_fd, and then standard error to our own.
@@ -33,8 +41,11 @@ void spool_add(struct spool *s, int stream, struct span bytes);
  */
 int spool_deliver(struct spool *s, int out_fd);
 
-/* Discard any remaining output and the errors, for the next command. */
+/* Discard any remaining output and the errors, for the next command or for good. */
 void spool_reset(struct spool *s);
+
+/* Return whether an incomplete last line that is written to fd gets a newline. */
+bool spool_ends_lines(int fd);
 
 /* Return whether a write of up to PIPE_BUF bytes would not block. */
 bool spool_is_writable(int fd);

@@ -1,0 +1,421 @@
+/*
+ * Implements both sides of a place: its process, and the calls with which the batch directs it.
+ *
+ * The batch sends an order for each attempt. The place answers with any number of messages for the
+ * log, and then with a report. Its supervisor keeps the socket open too, so if the place is killed,
+ * the batch sees the end of the socket only when the command's processes are gone.
+ */
+#include "engine/once/batch/place.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdatomic.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "os/directory.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "process/reap.h"
+#include "process/supervisor.h"
+
+#include "base/banned.h"
+
+/* Shared memory that keeps live output and the line of progress apart. */
+struct place_screen {
+	atomic_bool has_output; /* from the current attempt */
+	atomic_bool may_have_progress;
+};
+
+/* An order is the number of the attempt, followed by these strings. */
+enum order_string : uint8_t {
+	ORDER_KEY,
+	ORDER_ID,
+	ORDER_ARGV
+};
+
+/* The first byte of an answer. A warning or an error continues with its text and its hint. */
+enum answer_kind : char {
+	ANSWER_WARNING,
+	ANSWER_ERROR,
+	ANSWER_REPORT
+};
+
+/* The captures of both streams and the spool follow. */
+struct attempt_report {
+	struct recorded_result result;
+	int start_error;
+	bool has_retry_text;
+	bool is_last; /* the place exits */
+};
+
+/* --- The process of a place. */
+
+struct place_process {
+	const struct item_place_setup *setup;
+	int socket;
+	struct recorded_run run;
+	int open_error; /* the negative errno with which run.lasting is missing, or 0 */
+	struct err open_cause;
+	/* Of the current attempt. */
+	const char *key;
+	struct spool spool;
+	int open_stream; /* the stream of live output that has left a line incomplete, or 0 */
+};
+
+static void send_answer(const struct place_process *w, struct packet *answer)
+{
+	if (packet_send(w->socket, answer) < 0)
+		_exit(1); /* the supervisor terminates any command */
+}
+
+/* Only the batch knows whether a message would block, or would cut into another item's output. */
+static void send_message(const void *arg, const struct log_message *message)
+{
+	const struct place_process *w = arg;
+	struct packet answer = PACKET_INIT;
+
+	buf_add_char(&answer.bytes, message->is_error ? ANSWER_ERROR : ANSWER_WARNING);
+	if (!span_starts(span_str(message->text), span_str(w->key)))
+		buf_addf(&answer.bytes, "%s: ", w->key);
+	packet_add_string(&answer, message->text);
+	packet_add_string(&answer, message->hint == nullptr ? "" : message->hint);
+	send_answer(w, &answer);
+}
+
+static void hold_output(void *arg, int stream, struct span piece)
+{
+	struct place_process *w = arg;
+
+	spool_add(&w->spool, stream, piece);
+}
+
+static void note_live_output(void *arg, int stream, struct span piece)
+{
+	struct place_process *w = arg;
+	struct place_screen *screen = w->setup->screen;
+
+	w->open_stream = piece.data[piece.len - 1] == '\n' ? 0 : stream;
+	if (!atomic_exchange(&screen->has_output, true) &&
+	    atomic_exchange(&screen->may_have_progress, false))
+		(void)fd_write(STDERR_FILENO, SPAN_LITERAL("\r\033[K"));
+}
+
+static void end_live_output(struct place_process *w, const struct once_command *c)
+{
+	const bool is_result = w->open_stream == STDOUT_FILENO && c->result.code == 0;
+
+	if (c->output_error != -EINTR) /* otherwise, a signal has ended the wait for the reader */
+		w->spool.write_error = c->output_error;
+	if (w->open_stream != 0 && spool_ends_lines(is_result ? STDOUT_FILENO : STDERR_FILENO) &&
+	    spool_is_writable(STDERR_FILENO))
+		(void)fd_write(STDERR_FILENO, SPAN_LITERAL("\n"));
+	w->open_stream = 0;
+}
+
+static uint64_t wait_without_limit(void *)
+{
+	return UINT64_MAX;
+}
+
+/* Run the command, and return the negative errno with which it has not started, or 0. */
+static int attempt(const struct place_process *w, struct once_command *c)
+{
+	struct supervisor_result ended;
+
+	if (w->open_error < 0) {
+		log_failure(&w->open_cause);
+		c->result.code = EXIT_UNAVAILABLE;
+		return w->open_error;
+	}
+	if (command_attempt(c))
+		return 0;
+	if (c->result.end_signal != 0)
+		return -EINTR;
+	/* If the supervisor was not asked, the place has run out of descriptors. */
+	return supervisor_has_ended(w->run.lasting, &ended) ? ended.error : -EMFILE;
+}
+
+static void add_capture(struct packet *answer, const struct output_capture *c)
+{
+	buf_add(&answer->bytes, span_of(&c->total, sizeof(c->total)));
+	packet_add_bytes(answer, buf_span(&c->kept));
+}
+
+/* Run the attempt, report it, and return whether the place can run another. */
+static bool run_attempt(struct place_process *w, struct once_command *c)
+{
+	struct attempt_report report = { .start_error = attempt(w, c) };
+	struct packet answer = PACKET_INIT;
+
+	report.result = c->result;
+	report.has_retry_text = c->has_retry_text;
+	if (w->setup->is_live)
+		end_live_output(w, c);
+	if (c->relay.pipes.is_cut && w->spool.hold_error == 0)
+		w->spool.hold_error = -EMSGSIZE;
+	/* A pipe that is still held has a reader now, which is a descendant of the place. */
+	report.is_last = c->result.end_signal != 0 || c->relay.pipes.is_held ||
+			 report.start_error < 0 || !supervisor_reuse(w->run.lasting);
+	if (report.is_last)
+		supervisor_free(w->run.lasting);
+	buf_add_char(&answer.bytes, ANSWER_REPORT);
+	buf_add(&answer.bytes, span_of(&report, sizeof(report)));
+	add_capture(&answer, &c->out);
+	add_capture(&answer, &c->err);
+	spool_pack(&w->spool, &answer);
+	send_answer(w, &answer);
+	spool_reset(&w->spool);
+	return !report.is_last;
+}
+
+static bool obey(struct place_process *w, const struct packet *order)
+{
+	char **strings = packet_strings(order, sizeof(uint64_t));
+	struct once_command c;
+	bool may_go_on;
+
+	w->key = strings[ORDER_KEY];
+	command_init_without_input(&c, w->setup->options, w->key);
+	memcpy(&c.attempt, order->bytes.data, sizeof(uint64_t));
+	c.key = w->key;
+	c.id = strings[ORDER_ID];
+	c.hides_user = w->setup->hides_user;
+	c.run = w->run;
+	c.run.argv = strings + ORDER_ARGV;
+	if (!w->setup->is_live)
+		c.output.out_fd = c.output.err_fd = -1;
+	c.output.on_output = w->setup->is_live ? note_live_output : hold_output;
+	c.output.arg = w;
+	may_go_on = run_attempt(w, &c);
+	command_release(&c);
+	mem_free(strings);
+	return may_go_on;
+}
+
+/* Leave the batch's session, and keep only the descriptors that the commands need. */
+static void detach(const struct item_place_setup *setup, int socket)
+{
+	const int null = fd_open("/dev/null", O_RDONLY, 0);
+
+	(void)setsid(); /* cannot fail in a new process */
+	(void)prctl(PR_SET_NAME, "holdfast-place");
+	supervisor_hide_argv(environ[0]);
+	(void)dup2(null, STDIN_FILENO);
+	setup->kept_fds[0] = socket;
+	fd_close_others(setup->kept_fds, setup->kept_count);
+}
+
+[[noreturn]] static void serve(const struct item_place_setup *setup, int socket, pid_t batch)
+{
+	struct place_process w = { .setup = setup,
+				   .socket = socket,
+				   .run = { .grace_ms = setup->grace_ms,
+					    .liveness_fd = setup->liveness_fd,
+					    .skips_flush = true, /* the jobs share their flushes */
+					    .on_wait = wait_without_limit } };
+	struct packet order = PACKET_INIT;
+
+	/* Die with the batch, so that the supervisor terminates the command. */
+	if (prctl(PR_SET_PDEATHSIG, (unsigned long)SIGKILL) < 0 || getppid() != batch)
+		_exit(1);
+	detach(setup, socket);
+	spool_init(&w.spool);
+	w.open_error = recorded_run_open_lasting(&w.run, socket, &w.open_cause);
+	log_redirect(send_message, &w);
+	while (packet_receive(socket, &order))
+		if (!obey(&w, &order))
+			_exit(0);
+	supervisor_free(w.run.lasting);
+	_exit(0);
+}
+
+/* --- The batch's side. */
+
+static void keep_fd(struct item_place_setup *setup, size_t *cap, int fd)
+{
+	setup->kept_fds = mem_room(setup->kept_fds, setup->kept_count, cap, sizeof(int));
+	setup->kept_fds[setup->kept_count++] = fd;
+}
+
+int item_place_setup_open(struct item_place_setup *setup)
+{
+	void *screen = mmap(nullptr, sizeof(struct place_screen), PROT_READ | PROT_WRITE,
+			    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	struct directory fds;
+	size_t cap = 0;
+	uint64_t fd;
+
+	if (screen == MAP_FAILED)
+		return -errno;
+	setup->screen = screen;
+	keep_fd(setup, &cap, -1); /* for the socket of a place */
+	keep_fd(setup, &cap, setup->liveness_fd);
+	fds = directory_open(AT_FDCWD, "/proc/self/fd");
+	while (directory_next(&fds))
+		if (num_parse(span_str(fds.name), STDERR_FILENO + 1, INT32_MAX, &fd) == 0 &&
+		    fcntl((int)fd, F_GETFD) == 0)
+			keep_fd(setup, &cap, (int)fd);
+	(void)directory_close(&fds); /* without /proc, the supervisor refuses to run a command */
+	return 0;
+}
+
+void item_place_setup_close(struct item_place_setup *setup)
+{
+	if (setup->screen != nullptr)
+		(void)munmap(setup->screen, sizeof(*setup->screen)); /* it was mapped */
+	mem_free(setup->kept_fds);
+}
+
+bool item_place_setup_admits_progress(const struct item_place_setup *setup)
+{
+	setup->screen->may_have_progress = true;
+	return !setup->screen->has_output;
+}
+
+void item_place_init(struct item_place *p, const struct item_place_setup *setup)
+{
+	*p = (struct item_place){ .socket = -1,
+				  .setup = setup,
+				  .messages = BUF_INIT(SIZE_MAX / 2) };
+}
+
+void item_place_dismiss(struct item_place *p)
+{
+	fd_release(p->socket);
+	p->socket = -1;
+}
+
+static void end_process(struct item_place *p)
+{
+	item_place_dismiss(p);
+	if (p->pid > 0)
+		reap_helper(p->pid);
+	p->pid = 0;
+}
+
+void item_place_release(struct item_place *p)
+{
+	end_process(p);
+	buf_release(&p->messages);
+}
+
+static int start_process(struct item_place *p)
+{
+	const pid_t batch = getpid();
+	int ends[2], r = packet_open_pair(ends);
+
+	if (r < 0)
+		return r;
+	p->pid = fork();
+	if (p->pid == 0)
+		serve(p->setup, ends[1], batch);
+	r = p->pid < 0 ? -errno : 0;
+	fd_release(ends[1]);
+	p->socket = ends[0];
+	return r;
+}
+
+static int send_order(const struct item_place *p, const struct once_command *c)
+{
+	struct packet order = PACKET_INIT;
+
+	buf_add(&order.bytes, span_of(&c->attempt, sizeof(c->attempt)));
+	packet_add_string(&order, c->key);
+	packet_add_string(&order, c->id);
+	packet_add_strings(&order, c->run.argv);
+	return packet_send(p->socket, &order);
+}
+
+int item_place_start(struct item_place *p, const struct once_command *c)
+{
+	int r;
+
+	p->has_warned = false;
+	p->start_error = 0;
+	p->setup->screen->has_output = false;
+	if (p->socket >= 0 && send_order(p, c) == 0)
+		return 0;
+	end_process(p); /* if there is one, it was killed while it was idle */
+	r = start_process(p);
+	if (r == 0)
+		r = send_order(p, c);
+	if (r < 0)
+		end_process(p);
+	return r;
+}
+
+void item_place_signal(const struct item_place *p, int number)
+{
+	(void)kill(p->pid, number); /* not reaped yet, so the process ID is still valid */
+}
+
+static void take_capture(struct span *rest, struct output_capture *c)
+{
+	packet_take(rest, &c->total, sizeof(c->total));
+	buf_reset(&c->kept);
+	buf_add(&c->kept, packet_take_bytes(rest));
+}
+
+static void take_report(struct item_place *p, const struct packet *answer, struct once_command *c,
+			struct spool *spool)
+{
+	struct span rest = span_from(buf_span(&answer->bytes), 1);
+	struct attempt_report report;
+
+	packet_take(&rest, &report, sizeof(report));
+	take_capture(&rest, &c->out);
+	take_capture(&rest, &c->err);
+	spool_unpack(spool, answer, &rest);
+	c->result = report.result;
+	c->has_retry_text = report.has_retry_text;
+	p->start_error = report.start_error;
+	if (report.is_last)
+		end_process(p);
+}
+
+bool item_place_read(struct item_place *p, struct once_command *c, struct spool *spool)
+{
+	struct packet answer = PACKET_INIT;
+	bool has_ended = true;
+
+	if (!packet_receive(p->socket, &answer)) { /* the place was killed */
+		end_process(p);
+		output_capture_reset(&c->out);
+		output_capture_reset(&c->err);
+		c->result =
+			(struct recorded_result){ .end = RECORDED_KILLED, .code = 128 + SIGKILL };
+	} else if (answer.bytes.data[0] == ANSWER_REPORT) {
+		take_report(p, &answer, c, spool);
+	} else {
+		buf_add(&p->messages, buf_span(&answer.bytes));
+		p->has_warned = true;
+		has_ended = false;
+	}
+	buf_release(&answer.bytes);
+	return has_ended;
+}
+
+bool item_place_has_messages(const struct item_place *p)
+{
+	return p->messages.size > 0;
+}
+
+void item_place_log_messages(struct item_place *p)
+{
+	for (size_t offset = 0; offset < p->messages.size;) {
+		const char *kind = p->messages.data + offset;
+		const char *text = kind + 1, *hint = text + strlen(text) + 1;
+
+		if (*kind == ANSWER_ERROR)
+			log_error_hint(text, "%s", hint);
+		else
+			log_warning_hint(text, "%s", hint);
+		offset = (size_t)(hint - p->messages.data) + strlen(hint) + 1;
+	}
+	buf_reset(&p->messages);
+}
