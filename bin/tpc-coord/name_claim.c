@@ -43,7 +43,7 @@ static int refuse_to_open(struct store **out, struct store_settings settings, bo
 static const struct store_options store_defaults = { .timeout_ms = STORE_DEFAULT_TIMEOUT_MS,
 						     .open_kubernetes = refuse_to_open,
 						     .prefers_configured = true,
-						     .standard = STORE_DEFAULT_LOCAL };
+						     .standard = STORE_LOCAL };
 
 int name_claim_find_store(char **url_out, struct err *err)
 {

@@ -65,7 +65,7 @@ static const struct opt options[] = {
 /* Return whether url names a local store that opening would create: its file is absent or empty. */
 static bool is_missing_file(const char *url)
 {
-	const struct span scheme = SPAN_LITERAL(STORE_DEFAULT_LOCAL);
+	const struct span scheme = SPAN_LITERAL(STORE_LOCAL);
 	struct store_choice choice;
 	bool is_missing = false;
 	struct stat status;

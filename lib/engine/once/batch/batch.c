@@ -519,7 +519,7 @@ static enum exit_code run_due_items(struct once_batch *b)
 {
 	const struct once_call *call = b->survey.template->call;
 	const struct store_options *options = call->run.options;
-	const int liveness_fd = store_options_liveness(options, STORE_DEFAULT_LOCAL);
+	const int liveness_fd = store_options_liveness(options);
 	struct batch_loop l = { .batch = b,
 				.call = call,
 				.pool = { .survey = &b->survey,

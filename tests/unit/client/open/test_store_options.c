@@ -16,7 +16,7 @@ enum {
 
 static void expect_url(const char *home, const char *state, const char *expected)
 {
-	struct store_options options = { .url = STORE_DEFAULT_LOCAL };
+	struct store_options options = { .url = STORE_LOCAL };
 	struct store_choice choice;
 
 	assert_int_equal(home == NULL ? unsetenv("HOME") : setenv("HOME", home, 1), 0);
