@@ -4,11 +4,14 @@
 
 Each command reports to the model, and waits until the model tells it how to end, so the ledger does
 not depend on the store. Every command fails on the third host. Meanwhile, the model kills and
-interrupts calls, crashes commands, changes the list, and stops and crashes the store's server. Then
-it finishes the batch with --on-crash. It requires that:
+interrupts calls, crashes commands, lets the claims of living calls expire, changes the list, and
+freezes and crashes the store's server. Most calls flush. Then it finishes the batch with
+--on-crash. It requires that:
 
 - an item starts again only after a failure, or after a crash if --on-crash allows that;
-- no item runs on two hosts at once, and no call tries an item twice or exceeds -j;
+- no item runs on two hosts at once, unless its claim has expired and --on-crash allows a rerun;
+- no call tries an item twice or exceeds -j;
+- commands can write much and exit while the store is frozen;
 - status 0 means that every listed item has had its effect, and has one line in the output;
 - a call that ends by itself has left no listed item untried, and the bad host stops early;
 - only a kill or a crashed command leaves items in doubt, and a kill leaves at most -j;
@@ -40,14 +43,15 @@ WORK = """#!/bin/sh -e
 mkfifo "verdict.$$"
 exec 3<>"verdict.$$"
 echo "$MODEL_CALL $$ $1" >arrivals
-read -r status <&3
+read -r status noise <&3
+[ -z "$noise" ] || head -c "$noise" /dev/zero | tr '\\0' '\\n' >&2
 echo "result of $1"
 exit "$status"
 """
 
 
-def note(*words):
-    print(*words, file=sys.stderr)
+def note(*words, sep=" "):
+    print(*words, sep=sep, file=sys.stderr)
 
 
 def require(condition, text):
@@ -82,7 +86,9 @@ class Call:
         self.host, self.policy, self.items = host, policy, set(batch.items)
         self.jobs = batch.rng.randint(1, 4)
         self.tried, self.new_count, self.signal = set(), 0, None
-        options = ["-j", str(self.jobs), *POLICIES[policy], "--no-sync", "--lost-after", "10m",
+        self.has_expired = False  # the store has dropped its claims while it was alive
+        options = ["-j", str(self.jobs), *POLICIES[policy], "--lost-after", "10m",
+                   *(["--no-sync"] if batch.rng.random() < 0.25 else []),
                    "--max-failures", str(FAILURES_MAX if host == BAD_HOST else 0),
                    "--wait", "1h", "--store-timeout", "2s" if HAS_SERVER else "60s"]
         self.file("items").write_text("".join(item + "\n" for item in batch.items))
@@ -114,7 +120,7 @@ class Attempt:
         return self.status is None and self.call.signal != signal.SIGKILL
 
     def may_be_in_doubt(self):
-        return self.status == CRASH or self.call.signal == signal.SIGKILL
+        return self.status == CRASH or self.call.signal == signal.SIGKILL or self.call.has_expired
 
 
 class Batch:
@@ -125,11 +131,13 @@ class Batch:
         self.items, self.item_count = [], 0
         self.calls, self.active = {}, {}  # by name, and by host
         self.latest = {}  # the attempt of each item
+        self.attempts = []
+        self.contested = set()  # the items that another call has taken over from a living one
         self.effects = collections.Counter()
         pathlib.Path("effects", self.prefix).mkdir(parents=True)
 
     def waiting(self):
-        return [attempt for attempt in self.latest.values() if attempt.is_waiting()]
+        return [attempt for attempt in self.attempts if attempt.is_waiting()]
 
     def records(self):
         return {record["key"].split("/", 1)[1]: record
@@ -143,6 +151,8 @@ class Batch:
         require(item in call.items and item not in call.tried, f"{item} is not due in this call")
         if before is None:
             call.new_count += 1
+        elif before.call.has_expired and call.policy != "refuse":
+            self.contested.add(item)
         elif before.status != FAILED:
             require(before.status is not None or not before.call.owns(before.pid),
                     f"{item} runs twice at once")
@@ -151,6 +161,7 @@ class Batch:
                     f"{item} is in doubt, but runs again")
         call.tried.add(item)
         self.latest[item] = Attempt(call, pid, item)
+        self.attempts.append(self.latest[item])
         require(sum(attempt.call is call for attempt in self.waiting()) <= call.jobs,
                 "a call exceeds -j")
         require(call.host != BAD_HOST or call.new_count < FAILURES_MAX + call.jobs,
@@ -158,12 +169,15 @@ class Batch:
 
     def check_exit(self, call):
         status = call.process.returncode
-        note(call.name, "exits with", status, call.file("errors").read_text())
+        note(f"{call.name} exits with {status}",
+             *filter(None, call.file("errors").read_text().splitlines()), sep="\n")
         if call.signal is not None:
             require(status == -call.signal, "a signal was ignored")
             return
         may_have_doubts = any(other.signal == signal.SIGKILL for other in self.calls.values())
-        may_have_doubts |= any(attempt.status == CRASH for attempt in self.latest.values())
+        may_have_doubts |= any(attempt.status == CRASH for attempt in self.attempts)
+        has_expiry = any(other.has_expired for other in self.calls.values())
+        may_have_doubts |= has_expiry
         require(status in (0, FAILED, os.EX_TEMPFAIL) or (status == IN_DOUBT and may_have_doubts)
                 or (status == OUTPUT_LOST and self.policy != "rerun"), "wrong status")
         results = collections.Counter(call.file("results").read_text().splitlines())
@@ -172,9 +186,16 @@ class Batch:
         if status == 0:
             require(len(done) == len(call.items), "an item was left out")
         if status in (0, OUTPUT_LOST):
-            require((len(results) == len(done)) == (status == 0), "the output is incomplete")
+            is_complete = len(results) == len(done)
+            require(is_complete or status != 0, "the output is incomplete")
+            require(not is_complete or status == 0 or has_expiry, "no output was lost")
         if call.host != BAD_HOST:
             require(call.items <= set(self.records()), "an item was not tried")
+
+    def revoke_lease(self, item):
+        key, = query("paxosctl", "get", f"holdfast/once-run/{self.prefix}/{item}")
+        subprocess.run(["paxosctl", "lease", "revoke", "-t", "60s", str(key["lease"])],
+                       check=True, stdout=sys.stderr)
 
     def expire_claims(self):
         """Do at once what time would do to the lease of a killed call."""
@@ -182,9 +203,7 @@ class Batch:
                 if call.signal == signal.SIGKILL and call.is_gone()}
         for item, record in self.records().items() if dead else ():
             if record["state"] == "running" and record["pid"] in dead:
-                key, = query("paxosctl", "get", f"holdfast/once-run/{self.prefix}/{item}")
-                subprocess.run(["paxosctl", "lease", "revoke", "-t", "60s", str(key["lease"])],
-                               check=True, stdout=sys.stderr)
+                self.revoke_lease(item)
                 return  # other calls may now take over, so the other records are out of date
 
     def observe(self, wait_s):
@@ -217,7 +236,7 @@ class Batch:
         self.effects[item] += 1
         pathlib.Path("effects", self.prefix, item).touch()
 
-    def end_command(self, attempt, status):
+    def end_command(self, attempt, status, noise=""):
         attempt.status = FAILED if attempt.call.host == BAD_HOST else status
         if attempt.status == 0 or (attempt.status == CRASH and self.rng.random() < 0.5):
             self.take_effect(attempt.item)
@@ -225,7 +244,7 @@ class Batch:
         verdict = pathlib.Path(f"verdict.{attempt.pid}")
         with verdict.open("w") as fifo:
             verdict.unlink()
-            print(attempt.status, file=fifo)
+            print(attempt.status, noise, file=fifo)
 
     def change_list(self):
         added = [f"item {self.item_count + number}" for number in range(20)]
@@ -254,6 +273,14 @@ class Batch:
             call.signal = number
             call.process.send_signal(number)
 
+    def expire_living(self, attempt):
+        """Drop the claims of a call, as if it had been cut off for longer than --lost-after."""
+        record = self.records()[attempt.item]
+        if record["state"] == "running" and record["pid"] == attempt.call.process.pid:
+            note(attempt.call.name, "loses its claims")
+            attempt.call.has_expired = True
+            self.revoke_lease(attempt.item)
+
     def fail_store(self, attempt, remedy):
         fail_server("STOP")
         self.end_command(attempt, 0)
@@ -261,6 +288,11 @@ class Batch:
         while "waiting for the store" not in attempt.call.file("errors").read_text():
             require(time.monotonic() < deadline, "the outage was not reported")
             time.sleep(0.05)
+        for other in self.waiting():
+            self.end_command(other, 0, noise=100000)
+            while other.call.owns(other.pid):
+                require(time.monotonic() < deadline, f"{other.item} waits for the store")
+                time.sleep(0.05)
         fail_server(remedy)
 
     def run_with_faults(self):
@@ -270,6 +302,7 @@ class Batch:
         actions += [lambda attempt: self.signal_call(attempt, signal.SIGKILL)] * 3
         actions += [lambda attempt: self.signal_call(attempt, signal.SIGINT)] * 2
         actions += [lambda attempt: self.change_list()] * 2
+        actions += [self.expire_living] * 2
         if HAS_SERVER:
             remedy = self.rng.choice(("CONT", "crash"))
             actions.append(lambda attempt: self.fail_store(attempt, remedy))
@@ -313,7 +346,8 @@ class Batch:
         self.check_store()
         require(all(call.process.returncode in (0, OUTPUT_LOST) for call in last_calls),
                 "the batch was not finished")
-        require(self.policy == "rerun" or set(self.effects.values()) == {1}, "an effect repeated")
+        repeated = {item for item, count in self.effects.items() if count > 1}
+        require(self.policy == "rerun" or repeated <= self.contested, "an effect repeated")
 
 
 def main():
