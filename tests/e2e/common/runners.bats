@@ -216,6 +216,16 @@ check_rows()
 	check_rows closed_reader
 }
 
+@test "runners: once try retries after its reader has exited only if nothing was written" {
+	local try=(once try --retries 1 --retry-delay 0 --retry-on 1-255 -c)
+
+	mkfifo pipe
+	exec 5<>pipe 6>pipe 5<&-
+	run -1 eval '"${try[@]}" "echo >>silent; false" >&6'
+	run -141 eval '"${try[@]}" "echo >>loud; exec yes" >&6'
+	assert_equal "$(wc -l <silent) $(wc -l <loud)" '2 1'
+}
+
 # All verbs wait for an answer from the store when their limit passes. That of dlock is its lease.
 # bats test_tags=slow,ci
 @test "runners: a time limit is enforced while the store is frozen" {

@@ -62,6 +62,17 @@ load ../../lib/batch
 	assert_output_has 'b/y: a background process still holds'
 }
 
+@test "each: a SIGINT that also reaches a place, as from pkill, lets its item finish" {
+	touch a.hold
+	start_each 'a b'
+	await_held a
+	kill -INT "$(pgrep -P "$run_pid" holdfast-place)" "$run_pid"
+	wait_until 60 grep -q 'Ctrl-C again' errors
+	rm a.hold
+	assert_job_status "$run_pid" 130
+	items_are a:done
+}
+
 # --- Retries.
 
 @test "each: --retries repeats a crashed item only with --on-crash rerun" {
@@ -126,11 +137,13 @@ load ../../lib/batch
 @test "each: a lost write crashes the items that were running too" {
 	compile_preload failing_sync
 	touch a.hold b.hold
-	LD_PRELOAD=$PWD/failing_sync.so FAILING_SYNC_DIR=/ FAILING_SYNC_COUNT=1 start_each 'a b' -j 2
+	ln -s / disk
+	LD_PRELOAD=$PWD/failing_sync.so FAILING_SYNC_DIR=$PWD/disk FAILING_SYNC_COUNT=1 \
+		start_each 'a b' -j 2
 	await_held a b
 	rm a.hold
 	wait_until 60 items_are a:crashed b:running
-	rm b.hold
+	rm disk b.hold # the next flush succeeds
 	assert_job_status "$run_pid" 120
 	items_are a:crashed b:crashed
 }

@@ -331,7 +331,7 @@ static void note_signal(struct batch_loop *l, int number)
 	} else if (pool->end_signal == 0) {
 		pool->end_signal = number;
 		l->give_up_ms = pool->session.end_ms = clock_now_ms() + pool->places.grace_ms;
-		signal_jobs(l, number);
+		signal_jobs(l, SIGTERM);
 	}
 }
 

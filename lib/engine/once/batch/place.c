@@ -204,10 +204,20 @@ static void detach(const struct item_place_setup *setup, int socket)
 
 	(void)setsid(); /* cannot fail in a new process */
 	(void)prctl(PR_SET_NAME, "holdfast-place");
-	supervisor_hide_argv(environ[0]);
 	(void)dup2(null, STDIN_FILENO);
 	setup->kept_fds[0] = socket;
 	fd_close_others(setup->kept_fds, setup->kept_count);
+}
+
+/*
+ * The batch alone answers SIGINT, even if pkill sends it here too, and ends a command with SIGTERM.
+ * The commands are not affected, because their supervisor has already been started.
+ */
+static void choose_signals(void)
+{
+	(void)sigaction(SIGINT, &(struct sigaction){ .sa_handler = SIG_IGN }, nullptr);
+	(void)sigaction(SIGTERM, &(struct sigaction){ .sa_handler = SIG_DFL }, nullptr);
+	command_block_signals(nullptr);
 }
 
 [[noreturn]] static void serve(const struct item_place_setup *setup, int socket, pid_t batch)
@@ -226,6 +236,7 @@ static void detach(const struct item_place_setup *setup, int socket)
 	detach(setup, socket);
 	spool_init(&w.spool);
 	w.open_error = recorded_run_open_lasting(&w.run, socket, &w.open_cause);
+	choose_signals();
 	log_redirect(send_message, &w);
 	while (packet_receive(socket, &order))
 		if (!obey(&w, &order))

@@ -55,7 +55,7 @@ void item_place_release(struct item_place *p);
  */
 [[nodiscard]] int item_place_start(struct item_place *p, const struct once_command *c);
 
-/* Forward a control signal to the command, or terminate it because of a termination signal. */
+/* Forward a control signal to the command, or terminate it with SIGTERM. */
 void item_place_signal(const struct item_place *p, int number);
 
 /*
