@@ -1,8 +1,8 @@
 /*
  * Tells the daemons that a command has started from its workers. Both have sessions of their own,
- * but only a daemon has detached: its parent has exited, so that this process, a subreaper, has
- * adopted it. When the command is terminated, its workers become orphans too, so the daemons must
- * be noted before that.
+ * but a daemon has detached: its parent has exited, so that this process, a subreaper, has adopted
+ * it. A worker had not detached when a termination signal came. That signal makes orphans of the
+ * workers too, so both kinds must be noted in time.
  */
 #ifndef PROCESS_DAEMONS_H
 #define PROCESS_DAEMONS_H
@@ -12,20 +12,24 @@
 
 #include "process/descendants.h"
 
-enum {
-	DAEMONS_MAX = 512
+/* A set of session IDs. Initialize it to zero, and free ids with mem_free. */
+struct sessions {
+	uint64_t *ids;
+	size_t count, cap;
 };
 
-struct daemons {
-	pid_t sessions[DAEMONS_MAX];
-	size_t count;
-};
+/* Return the sessions of this process's children, except for its own and that of the command. */
+struct sessions daemons_find(pid_t command);
 
-/* Note the sessions of this process's children, except for its own and that of the command. */
-void daemons_find(struct daemons *out, pid_t command);
+/*
+ * Add the sessions of the descendants that exist now and belong to none of these daemons, except
+ * for the session of this process.
+ */
+void daemons_add_workers(struct sessions *workers, const struct sessions *daemons,
+			 enum descendants_scope scope);
 
-/* Return whether a process, or an ancestor of it among `all`, is in a daemon's session. */
-bool daemons_include(const struct daemons *daemons, const struct descendant *process,
-		     const struct descendant *all, size_t count);
+/* Return whether a process, or an ancestor of it among `all`, is in one of these sessions. */
+bool sessions_include(const struct sessions *sessions, const struct descendant *process,
+		      const struct descendant *all, size_t count);
 
 #endif

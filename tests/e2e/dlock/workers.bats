@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # dlock: a termination signal reaches workers in sessions of their own, such as Ansible's, but not
-# daemons that have detached.
+# daemons that have detached, or that start later.
 # shellcheck disable=SC2154,SC2016 # set by helpers; expanded by the command's shell
 
 bats_require_minimum_version 1.5.0
@@ -45,6 +45,7 @@ cancel()
 	wait $! || status=$?
 	assert_equal $status 143
 	run ! is_running worker
+	grep "warning: terminated .*($(cat worker))" output
 }
 
 @test "dlock: SIGTERM terminates a worker in another session, and spares a daemon" {
@@ -73,4 +74,68 @@ cancel()
 	wait_until 60 grep -q 'left running' output
 	is_running daemon
 	run ! is_running worker
+}
+
+# restart TRAP: start a script under dlock, in a process group of its own. It has a worker, and runs
+# TRAP when it gets SIGTERM. There, `service` starts a daemon.
+restart()
+{
+	cat >./command <<-END
+		service() {
+			setsid sh -c 'echo \$\$ >daemon; exec bash await never' &
+			bash await daemon
+		}
+		trap '$1' TERM
+		trap 'service; exit 3' WINCH
+		trap 'echo >reloaded' HUP
+		echo \$\$ >started
+		until [ -s go ]; do bash await go & wait; done
+		setsid sh -c 'echo \$\$ >worker; exec bash await never' &
+		while [ ! -e ended ]; do wait; done
+	END
+	setsid dlock job -- sh command >output 2>&1 3>&- &
+	holder=$!
+	wait_until 60 test -s started
+}
+
+start_worker()
+{
+	echo >go
+	wait_until 60 test -s worker
+}
+
+spares_only_the_service()
+{
+	local status=0
+
+	wait $holder || status=$?
+	assert_equal $status 3
+	is_running daemon
+	run ! is_running worker
+	grep "left running: .*($(cat daemon))" output
+	run ! grep "terminated .*($(cat daemon))" output
+}
+
+@test "dlock: a daemon that a trap starts after SIGTERM is spared" {
+	restart 'service; exit 3'
+	start_worker
+	kill -TERM $holder
+	spares_only_the_service
+}
+
+@test "dlock: a daemon that starts after a signal to the process group is spared" {
+	restart :
+	start_worker
+	kill -TERM -- -$holder
+	kill -WINCH $holder # it is forwarded after SIGTERM
+	spares_only_the_service
+}
+
+@test "dlock: a worker that starts after a reload by SIGHUP is still terminated" {
+	restart 'service; exit 3'
+	kill -HUP $holder
+	wait_until 60 test -s reloaded
+	start_worker
+	kill -TERM $holder
+	spares_only_the_service
 }
