@@ -111,12 +111,15 @@ static enum exit_code run_batch(const struct each_config *c, struct batch_survey
 		.survey = survey,
 		.job_count = num_max(num_min(c->jobs, survey.list->count), 1),
 		.failures_max = c->failures_max,
-		.output = { .sink = sink, .directory = { .fd = -1 }, .has_labels = c->has_labels },
+		.output = { .sink = sink,
+			    .directory = { .path = c->output_dir,
+					   .fd = -1,
+					   .skips_sync = c->skips_flush },
+			    .has_labels = c->has_labels },
 		.on_progress = isatty(STDERR_FILENO) && !c->is_quiet ? each_report_progress : NULL,
 	};
-	const int r = sink == SINK_DIRECTORY
-			      ? output_dir_open(&batch.output.directory, c->output_dir)
-			      : 0;
+	const int r =
+		sink == SINK_DIRECTORY ? replay_open_directory(&batch.output, survey.list) : 0;
 	enum exit_code code;
 
 	if (r < 0) {
@@ -213,6 +216,10 @@ static const struct opt options[] = {
 	OPT_FLAG("quiet", 'q', each_config, is_quiet, "report only failures"),
 	OPT_FLAG("dry-run", 0, each_config, is_dry_run,
 		 "print the commands that this call would run, and change nothing"),
+	OPT_FLAG("label", 0, each_config, has_labels,
+		 "print the item and a tab before each line of its output"),
+	OPT_TEXT("output-dir", 0, each_config, output_dir, "DIR",
+		 "write the standard output of each item to its own file in DIR"),
 	OPT_TEXT("command", 'c', each_config, text, "TEXT",
 		 "run TEXT with bash -euo pipefail; the item is $1", .is_command = true),
 	KEEP_FOR_OPTION(each_config, "lifetime of each result (default, and 0: forever)"),

@@ -92,11 +92,18 @@ make_directories()
 	assert_output_has '39 of 40 done, 1 crashed'
 }
 
-@test "listing: a key that holds something else stops the batch before it starts" {
+@test "listing: a key that holds something else stops the batch, and is not overwritten" {
 	paxosctl put holdfast/once/b/2 junk
 	run -65 once each b -- act < <(seq 40)
 	assert_output_has 'b/2: the record is malformed'
 	effects_are
+	touch a.hold
+	start_each 'a b'
+	await_held a
+	paxosctl put holdfast/once/b/b junk
+	rm a.hold
+	assert_job_status "$run_pid" 65
+	effects_are a
 }
 
 @test "dry run: it prints the commands in their order, quoted, and changes nothing" {

@@ -524,6 +524,7 @@ static enum exit_code run_due_items(struct once_batch *b)
 				.call = call,
 				.pool = { .survey = &b->survey,
 					  .places = { .options = call->options,
+						      .output = &b->output,
 						      .liveness_fd = liveness_fd,
 						      .hides_user = !options->passes_credentials,
 						      .is_live = is_live(b) } },

@@ -42,7 +42,7 @@ struct batch_item {
 	uint8_t code; /* the exit status of a failure */
 	bool is_examined; /* the current survey has found its state */
 	bool is_due; /* this call may still run it */
-	bool is_printed; /* this call has run it, and has printed its output */
+	bool had_file; /* in --output-dir, before the first survey */
 	enum item_delivery delivery;
 	bool is_cut; /* its stored standard output is incomplete */
 };

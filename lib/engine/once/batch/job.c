@@ -19,6 +19,9 @@
 
 #include "base/banned.h"
 
+/* A successful item's standard error is only a log, and many of those could fill a shared store. */
+constexpr size_t SUCCESS_LOG_BYTES = 4096;
+
 void job_init(struct item_job *job, struct job_pool *pool)
 {
 	*job = (struct item_job){ .pool = pool, .due_ms = UINT64_MAX };
@@ -108,6 +111,7 @@ static enum item_job_state conclude_probe(struct item_job *job)
 /* Decide what follows an attempt that has ended, and whose work is durable if it has exited. */
 static enum item_job_state conclude_attempt(struct item_job *job)
 {
+	struct buf *log = &job->command.err.kept;
 	enum attempt_verdict verdict;
 
 	if (job->is_probing)
@@ -115,6 +119,8 @@ static enum item_job_state conclude_attempt(struct item_job *job)
 	verdict = command_judge(&job->command, ATTEMPT_OF_KEY);
 	job->outcome = outcome_of(job);
 	job->follows_doubt = job->outcome == REQUEST_CRASHED;
+	if (job->outcome == REQUEST_DONE && log->size > SUCCESS_LOG_BYTES)
+		buf_remove_front(log, log->size - SUCCESS_LOG_BYTES);
 	/* Without its claim, another call may be running the item. */
 	job->will_retry = verdict == ATTEMPT_RETRY && !job->pool->is_stopping && job->lease.id != 0;
 	if (!job->will_retry)
@@ -158,7 +164,7 @@ static enum item_job_state start(struct item_job *job, char *const *argv)
 		c->result.code = 128U + (unsigned)job->pool->end_signal;
 		return conclude_unstarted(job);
 	}
-	r = item_place_start(&job->place, c);
+	r = item_place_start(&job->place, c, job->item->text, job->is_probing);
 	if (r == 0)
 		return JOB_RUNNING;
 	c->result.code = exit_not_run(r);
@@ -369,7 +375,6 @@ static void report_end(struct item_job *job)
 	const char *key = job->call.run.key;
 	enum item_state state = ITEM_CRASHED;
 
-	job->item->is_printed = has_succeeded(job);
 	if (job->is_probing && !job->call.is_confirmed) {
 		command_report_inconclusive(key, r);
 	} else if (job->outcome == REQUEST_CRASHED && r->end == RECORDED_TIMED_OUT) {
@@ -382,12 +387,27 @@ static void report_end(struct item_job *job)
 	} else if (job->outcome == REQUEST_DONE) {
 		state = ITEM_DONE;
 		job->item->revision = job->call.run.record.revision;
-		job->item->is_cut = job->call.is_confirmed; /* otherwise, all of it was printed */
+		job->item->is_cut |= job->call.is_confirmed;
 	} else {
 		state = ITEM_FAILED;
 		log_error("%s: failed with status %u", key, r->code);
 	}
 	set_item_state(job, state);
+}
+
+/* Note what has become of the standard output of a success. */
+static void note_delivery(const struct item_job *job)
+{
+	const enum batch_sink sink = job->pool->places.output->sink;
+	struct batch_item *item = job->item;
+
+	item->is_cut = (job->call.run.record.cut & REQUEST_OUT_CUT) != 0;
+	if (job->spool.hold_error < 0 || job->spool.write_error < 0)
+		item->delivery = DELIVERY_FAILED;
+	else if (item->is_cut && (sink == SINK_DATA || sink == SINK_EMPTIED_LOG))
+		item->delivery = DELIVERY_ONLY_COPY;
+	else
+		item->delivery = DELIVERY_OVER;
 }
 
 /* Write the output, and return false if its reader, or another job, is not ready. */
@@ -418,6 +438,8 @@ static bool deliver(struct item_job *job)
 	else if (spool->write_error < 0)
 		job_pool_fail(pool, command_report_errno(job->command.name, "cannot write output",
 							 spool->write_error));
+	if (has_succeeded(job))
+		note_delivery(job);
 	spool_reset(spool);
 	return true;
 }

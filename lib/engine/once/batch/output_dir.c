@@ -15,12 +15,12 @@
 
 #include "base/banned.h"
 
-int output_dir_open(struct output_dir *dir, const char *path)
+int output_dir_open(struct output_dir *dir)
 {
-	*dir = (struct output_dir){ .path = path, .fd = -1 };
-	if (mkdir(path, 0777) < 0 && errno != EEXIST)
+	dir->fd = -1;
+	if (mkdir(dir->path, 0777) < 0 && errno != EEXIST)
 		return -errno;
-	dir->fd = fd_open(path, O_RDONLY | O_DIRECTORY, 0);
+	dir->fd = fd_open(dir->path, O_RDONLY | O_DIRECTORY, 0);
 	if (dir->fd < 0)
 		return dir->fd;
 	return faccessat(dir->fd, ".", W_OK, AT_EACCESS) < 0 ? -errno : 0;
@@ -69,4 +69,12 @@ int output_dir_create(const struct output_dir *dir, const char *item, struct fil
 
 	arena_release(&arena);
 	return r < 0 ? r : file_set_default_mode(file, NULL);
+}
+
+int output_dir_name(const struct output_dir *dir, struct file_replace *file)
+{
+	/* Without a sync, a network file system reports a failed write only at a close. */
+	const int r = dir->skips_sync ? fd_close(dup(file->fd)) : fd_sync(file->fd);
+
+	return r < 0 ? r : file_replace_rename(file, /* may_overwrite */ true, nullptr);
 }

@@ -14,13 +14,14 @@
 struct output_dir {
 	const char *path;
 	int fd;
+	bool skips_sync; /* --no-sync */
 };
 
 /*
- * Open the directory, and create it if its parent exists. Return 0, or a negative errno if that
+ * Open the directory at dir->path, and create it if its parent exists. Return 0, or a negative errno if that
  * fails or no file can be written there. Release dir->fd in either case.
  */
-[[nodiscard]] int output_dir_open(struct output_dir *dir, const char *path);
+[[nodiscard]] int output_dir_open(struct output_dir *dir);
 
 /* Return the path of an item's file. */
 const char *output_dir_path(const struct output_dir *dir, const char *item, struct arena *arena);
@@ -29,10 +30,16 @@ const char *output_dir_path(const struct output_dir *dir, const char *item, stru
 [[nodiscard]] int output_dir_has(const struct output_dir *dir, const char *item);
 
 /*
- * Create the item's new file. Write to file->fd, and name it with file_replace_rename. Return 0 or
+ * Create the item's new file. Write to file->fd, and name it with output_dir_name. Return 0 or
  * a negative errno, and call file_replace_release in either case.
  */
 [[nodiscard]] int output_dir_create(const struct output_dir *dir, const char *item,
 				    struct file_replace *file);
+
+/*
+ * Sync the file, and give it its name. That name need not be durable, because a missing file is
+ * noticed, unlike an empty one. Return 0 or a negative errno.
+ */
+[[nodiscard]] int output_dir_name(const struct output_dir *dir, struct file_replace *file);
 
 #endif

@@ -17,6 +17,7 @@
 
 #include "base/mem.h"
 #include "base/num.h"
+#include "engine/once/batch/item_output.h"
 #include "os/directory.h"
 #include "os/fd.h"
 #include "os/log.h"
@@ -31,10 +32,16 @@ struct place_screen {
 	atomic_bool may_have_progress;
 };
 
-/* An order is the number of the attempt, followed by these strings. */
+/* The start of an order, which the strings below follow. */
+struct order_head {
+	uint64_t attempt;
+	bool is_probe;
+};
+
 enum order_string : uint8_t {
 	ORDER_KEY,
 	ORDER_ID,
+	ORDER_ITEM,
 	ORDER_ARGV
 };
 
@@ -62,7 +69,9 @@ struct place_process {
 	int open_error; /* the negative errno with which run.lasting is missing, or 0 */
 	struct err open_cause;
 	/* Of the current attempt. */
-	const char *key;
+	const char *key, *item;
+	bool is_probe;
+	struct item_output output;
 	struct spool spool;
 	int open_stream; /* the stream of live output that has left a line incomplete, or 0 */
 };
@@ -87,16 +96,8 @@ static void send_message(const void *arg, const struct log_message *message)
 	send_answer(w, &answer);
 }
 
-static void hold_output(void *arg, int stream, struct span piece)
+static void note_live_output(struct place_process *w, int stream, struct span piece)
 {
-	struct place_process *w = arg;
-
-	spool_add(&w->spool, stream, piece);
-}
-
-static void note_live_output(void *arg, int stream, struct span piece)
-{
-	struct place_process *w = arg;
 	struct place_screen *screen = w->setup->screen;
 
 	w->open_stream = piece.data[piece.len - 1] == '\n' ? 0 : stream;
@@ -105,9 +106,20 @@ static void note_live_output(void *arg, int stream, struct span piece)
 		(void)fd_write(STDERR_FILENO, SPAN_LITERAL("\r\033[K"));
 }
 
+static struct span take_output(void *arg, int stream, struct span piece)
+{
+	struct place_process *w = arg;
+	const struct span live = item_output_add(&w->output, stream, piece);
+
+	if (live.len > 0)
+		note_live_output(w, stream, live);
+	return live;
+}
+
 static void end_live_output(struct place_process *w, const struct once_command *c)
 {
-	const bool is_result = w->open_stream == STDOUT_FILENO && c->result.code == 0;
+	const bool is_result = w->open_stream == STDOUT_FILENO && c->result.code == 0 &&
+			       !w->setup->output->has_labels;
 
 	if (c->output_error != -EINTR) /* otherwise, a signal has ended the wait for the reader */
 		w->spool.write_error = c->output_error;
@@ -123,14 +135,22 @@ static uint64_t wait_without_limit(void *)
 }
 
 /* Run the command, and return the negative errno with which it has not started, or 0. */
-static int attempt(const struct place_process *w, struct once_command *c)
+static int attempt(struct place_process *w, struct once_command *c)
 {
+	const struct batch_output *output = w->setup->output;
 	struct supervisor_result ended;
+	int r = 0;
 
 	if (w->open_error < 0) {
 		log_failure(&w->open_cause);
 		c->result.code = EXIT_UNAVAILABLE;
 		return w->open_error;
+	}
+	if (output->sink == SINK_DIRECTORY && !w->is_probe)
+		r = item_output_open_file(&w->output, &output->directory, w->item);
+	if (r < 0) {
+		c->result.code = command_report_errno(w->key, "cannot create its output file", r);
+		return r;
 	}
 	if (command_attempt(c))
 		return 0;
@@ -158,6 +178,7 @@ static bool run_attempt(struct place_process *w, struct once_command *c)
 		end_live_output(w, c);
 	if (c->relay.pipes.is_cut && w->spool.hold_error == 0)
 		w->spool.hold_error = -EMSGSIZE;
+	item_output_finish(&w->output, c->result.end == RECORDED_EXITED && c->result.code == 0);
 	/* A pipe that is still held has a reader now, which is a descendant of the place. */
 	report.is_last = c->result.end_signal != 0 || c->relay.pipes.is_held ||
 			 report.start_error < 0 || !supervisor_reuse(w->run.lasting);
@@ -175,13 +196,19 @@ static bool run_attempt(struct place_process *w, struct once_command *c)
 
 static bool obey(struct place_process *w, const struct packet *order)
 {
-	char **strings = packet_strings(order, sizeof(uint64_t));
+	char **strings = packet_strings(order, sizeof(struct order_head));
+	struct order_head head;
 	struct once_command c;
 	bool may_go_on;
 
+	memcpy(&head, order->bytes.data, sizeof(head));
 	w->key = strings[ORDER_KEY];
+	w->item = strings[ORDER_ITEM];
+	w->is_probe = head.is_probe;
+	item_output_init(&w->output, w->item, w->setup->output->has_labels, w->setup->is_live,
+			 &w->spool);
 	command_init_without_input(&c, w->setup->options, w->key);
-	memcpy(&c.attempt, order->bytes.data, sizeof(uint64_t));
+	c.attempt = head.attempt;
 	c.key = w->key;
 	c.id = strings[ORDER_ID];
 	c.hides_user = w->setup->hides_user;
@@ -189,7 +216,7 @@ static bool obey(struct place_process *w, const struct packet *order)
 	c.run.argv = strings + ORDER_ARGV;
 	if (!w->setup->is_live)
 		c.output.out_fd = c.output.err_fd = -1;
-	c.output.on_output = w->setup->is_live ? note_live_output : hold_output;
+	c.output.on_output = take_output;
 	c.output.arg = w;
 	may_go_on = run_attempt(w, &c);
 	command_release(&c);
@@ -266,6 +293,7 @@ int item_place_setup_open(struct item_place_setup *setup)
 	setup->screen = screen;
 	keep_fd(setup, &cap, -1); /* for the socket of a place */
 	keep_fd(setup, &cap, setup->liveness_fd);
+	keep_fd(setup, &cap, setup->output->directory.fd);
 	fds = directory_open(AT_FDCWD, "/proc/self/fd");
 	while (directory_next(&fds))
 		if (num_parse(span_str(fds.name), STDERR_FILENO + 1, INT32_MAX, &fd) == 0 &&
@@ -331,30 +359,36 @@ static int start_process(struct item_place *p)
 	return r;
 }
 
-static int send_order(const struct item_place *p, const struct once_command *c)
+static int send_order(const struct item_place *p, const struct once_command *c, const char *item,
+		      bool is_probe)
 {
 	struct packet order = PACKET_INIT;
+	struct order_head head = {}; /* this also clears the padding */
 
-	buf_add(&order.bytes, span_of(&c->attempt, sizeof(c->attempt)));
+	head.attempt = c->attempt;
+	head.is_probe = is_probe;
+	buf_add(&order.bytes, span_of(&head, sizeof(head)));
 	packet_add_string(&order, c->key);
 	packet_add_string(&order, c->id);
+	packet_add_string(&order, item);
 	packet_add_strings(&order, c->run.argv);
 	return packet_send(p->socket, &order);
 }
 
-int item_place_start(struct item_place *p, const struct once_command *c)
+int item_place_start(struct item_place *p, const struct once_command *c, const char *item,
+		     bool is_probe)
 {
 	int r;
 
 	p->has_warned = false;
 	p->start_error = 0;
 	p->setup->screen->has_output = false;
-	if (p->socket >= 0 && send_order(p, c) == 0)
+	if (p->socket >= 0 && send_order(p, c, item, is_probe) == 0)
 		return 0;
 	end_process(p); /* if there is one, it was killed while it was idle */
 	r = start_process(p);
 	if (r == 0)
-		r = send_order(p, c);
+		r = send_order(p, c, item, is_probe);
 	if (r < 0)
 		end_process(p);
 	return r;

@@ -10,18 +10,20 @@
 #ifndef ENGINE_ONCE_BATCH_PLACE_H
 #define ENGINE_ONCE_BATCH_PLACE_H
 
+#include "engine/once/batch/replay.h"
 #include "engine/once/batch/spool.h"
 #include "engine/once/command.h"
 
 /* What the places of a batch share. */
 struct item_place_setup {
 	const struct command_options *options;
+	const struct batch_output *output;
 	uint64_t grace_ms;
 	int liveness_fd; /* as in struct recorded_run */
 	bool hides_user;
 	bool is_live; /* write the output at once, and leave the spool empty; for a single place */
 	/* private */
-	int *kept_fds; /* a place's socket, liveness_fd, and what a command inherits */
+	int *kept_fds; /* a place's own descriptors, and what a command inherits */
 	size_t kept_count;
 	struct place_screen *screen;
 };
@@ -50,10 +52,11 @@ void item_place_dismiss(struct item_place *p);
 void item_place_release(struct item_place *p);
 
 /*
- * Start an attempt of c->run.argv, with the key, ID and number of c. The caller must have called
- * command_block_signals. Return 0, or a negative errno if no process can be created for the place.
+ * Start an attempt of c->run.argv, with the key, ID and number of c. The output of a probe is no
+ * result. The caller must have called command_block_signals. Return 0, or a negative errno if no process can be created for the place.
  */
-[[nodiscard]] int item_place_start(struct item_place *p, const struct once_command *c);
+[[nodiscard]] int item_place_start(struct item_place *p, const struct once_command *c,
+				   const char *item, bool is_probe);
 
 /* Forward a control signal to the command, or terminate it with SIGTERM. */
 void item_place_signal(const struct item_place *p, int number);

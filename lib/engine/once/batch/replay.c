@@ -8,9 +8,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/shell_quote.h"
 #include "engine/once/batch/label.h"
 #include "engine/once/run_store.h"
 #include "os/fd.h"
+#include "os/log.h"
 #include "process/held_output.h"
 
 #include "base/banned.h"
@@ -32,6 +34,38 @@ enum batch_sink replay_sink_of_stdout(void)
 	if (!output_is_log())
 		return SINK_DATA;
 	return held_output_is_emptied() ? SINK_EMPTIED_LOG : SINK_NEW_OUTPUT;
+}
+
+int replay_open_directory(struct batch_output *output, struct item_list *list)
+{
+	int r = output_dir_open(&output->directory);
+
+	for (size_t i = 0; i < list->count && r >= 0; i++) {
+		r = output_dir_has(&output->directory, list->items[i].text);
+		list->items[i].had_file = r > 0;
+	}
+	return r < 0 ? r : 0;
+}
+
+/* Log a file that an item would overwrite although it has not written it, and return true. */
+static bool has_foreign_file(const struct batch_survey *s, const struct output_dir *directory)
+{
+	for (size_t i = 0; i < s->list->count; i++) {
+		struct batch_item *item = &s->list->items[i];
+		const char *path;
+
+		if (!item->had_file)
+			continue;
+		item->had_file = false; /* only the first survey counts */
+		if (item->state != ITEM_NEW && item->state != ITEM_FAILED)
+			continue;
+		path = output_dir_path(directory, item->text, &s->template->call->run.texts);
+		log_error_hint(LOG_TEXT("%s already exists, but its item is not done", path),
+			       "give each batch its own --output-dir, or remove the old file: %s",
+			       HINT_PATH(path));
+		return true;
+	}
+	return false;
 }
 
 /* --- Writing. */
@@ -59,7 +93,6 @@ static void print(struct replay *r, const struct batch_item *item, struct span s
 		write_pending(r);
 }
 
-/* No flush follows, and a later call would accept a file that a power failure has emptied. */
 static int restore_file(const struct replay *r, const struct batch_item *item, struct span stored)
 {
 	struct file_replace file;
@@ -67,10 +100,8 @@ static int restore_file(const struct replay *r, const struct batch_item *item, s
 
 	if (error == 0)
 		error = fd_write(file.fd, stored);
-	if (error == 0 && r->common->skips_flush)
-		error = file_replace_rename(&file, /* may_overwrite */ true, NULL);
-	else if (error == 0)
-		error = file_replace_commit(&file, NULL);
+	if (error == 0)
+		error = output_dir_name(&r->output->directory, &file);
 	file_replace_release(&file);
 	return error;
 }
@@ -97,7 +128,7 @@ static void deliver(struct replay *r, struct batch_item *item, struct span store
 
 static bool is_pending(const struct batch_item *item)
 {
-	return item->state == ITEM_DONE && item->delivery == DELIVERY_PENDING && !item->is_printed;
+	return item->state == ITEM_DONE && item->delivery == DELIVERY_PENDING;
 }
 
 /* After a reader has left, the rest is discarded. One output that is left out settles that. */
@@ -168,6 +199,8 @@ enum exit_code replay_items(const struct batch_survey *s, struct batch_output *o
 
 	if (output->sink == SINK_NEW_OUTPUT && r.common->is_quiet)
 		return EXIT_YES; /* only the summary would need to know what is left out */
+	if (output->sink == SINK_DIRECTORY && has_foreign_file(s, &output->directory))
+		return EXIT_IO;
 	/* If the listing fails, as after a compaction, the single reads go on or report why. */
 	if (count_pending(&r) > SURVEY_SINGLE_READS_MAX && wants_more(&r))
 		(void)request_record_list_part(run->store, ONCE_RUN_KIND REQUEST_PART_OUTPUT,

@@ -26,9 +26,17 @@ struct batch_output {
 enum batch_sink replay_sink_of_stdout(void);
 
 /*
+ * Open the directory of --output-dir, and note which items have a file. Call this before the first
+ * survey, so that a new item's file cannot be that of another host. Return 0 or a negative errno.
+ */
+[[nodiscard]] int replay_open_directory(struct batch_output *output, struct item_list *list);
+
+/*
  * Deliver the stored output of each done item whose delivery is DELIVERY_PENDING, as far as the
  * sink takes it. This blocks, so no item may be running. Log any failure, and return the exit
  * status. Output that is not stored whole is no failure here; its item gets DELIVERY_LOST.
+ *
+ * Fail if an item that has not succeeded had a file. That may be an input, or another batch's result.
  */
 enum exit_code replay_items(const struct batch_survey *s, struct batch_output *output);
 
