@@ -114,7 +114,8 @@ load ../../lib/batch
 
 @test "each: a command that outlives its killed batch keeps the item from running again" {
 	echo a | once each b -c 'trap "touch terminated" TERM; echo $$ >pid
-		until [ -e "$1.go" ]; do await test -e "$1.go" || :; done' 3>&- &
+		until [ -e "$1.go" ] || [ ! -e bin/await ]; do await test -e "$1.go" || :; done' \
+		3>&- &
 	wait_until 60 test -s pid
 	pgrep -P "$(pgrep -P $! holdfast-place)" >guard
 	pgrep -P "$(<guard)" >parent

@@ -40,13 +40,11 @@ load ../../lib/batch
 }
 
 @test "each: if a place is killed, its item crashes after its processes have ended" {
-	printf 'a\nb\n' | once each b -c '[ "$1" = b ] || { trap "touch terminated" TERM
-		exec 2>&-; echo $$ >pid; until [ -e go ]; do await test -e go || :; done; }
-		[ ! -e "/proc/$(<pid)" ] || [ "$1" = a ]' 3>&- &
-	wait_until 60 test -s pid
+	touch a.hold
+	printf 'a\nb\n' | once each --lost-after 3s b -c 'trap "" TERM
+		if [ "$1" = a ]; then act a; else ! kill -0 "$(<a.held)"; fi' 2>errors 3>&- &
+	await_held a
 	kill -KILL "$(pgrep -P $! holdfast-place)"
-	wait_until 60 test -e terminated
-	touch go
 	assert_job_status $! 120
 	items_are a:crashed b:done
 }
@@ -58,7 +56,10 @@ load ../../lib/batch
 }
 
 @test "each: output that a background process never ends is an error" {
-	run -74 sh -c 'echo y | once each --max-out 0 b -c "yes \"\$1\" &" >/dev/null' 3>&-
+	echo 'timeout 60 yes & echo $! >pid' >work
+	run sh -c 'echo y | once each --max-out 0 b -- sh work >/dev/null' 3>&-
+	kill "$(<pid)"
+	assert_status 74
 	assert_output_has 'b/y: a background process still holds'
 }
 
@@ -104,6 +105,23 @@ load ../../lib/batch
 	kill -KILL "$run_pid"
 	rm a.fail
 	each 0 a
+}
+
+@test "each: a batch that is killed before it repeats a crashed attempt leaves the item crashed" {
+	once each --retries 1 --retry-delay 1h --on-crash rerun b -c 'exit "$1"' <<<255 2>errors 3>&- &
+	wait_until 60 grep -q 'retry 1 of 1' errors
+	kill -KILL $!
+	wait_until 60 items_are 255:crashed
+}
+
+@test "each: an item that has failed elsewhere meanwhile comes after the new ones" {
+	touch a.hold b.fail
+	start_each 'a b c'
+	await_held a
+	each 1 b
+	rm a.hold b.fail
+	assert_job_status "$run_pid" 0
+	effects_are a c b
 }
 
 @test "each: an item that another call has taken over is neither retried nor overwritten" {
@@ -212,6 +230,26 @@ load ../../lib/batch
 	items_are a:failed b:done
 }
 
+@test "each: a rollout starts nothing while a retry runs, or a failure has left a process" {
+	local failure
+
+	for failure in '((ONCE_ATTEMPT > 1)) && act a' 'act a >/dev/null 2>&1 & exit 9'; do
+		rm -f ./*.held
+		export HOLDFAST_STORE=local:$PWD/store${#failure}.db
+		touch a.hold b.hold
+		printf '%s\n' a b c | once each -j 2 --max-failures 1 \
+			--retries 1 --retry-delay 0 --retry-on 1 \
+			b -c "if [ \$1 = a ]; then $failure; else act \$1; fi" 2>errors 3>&- &
+		await_held a b
+		wait_until 60 grep -q 'retry 1 of 1\|waiting for processes' errors
+		rm b.hold
+		wait_until 60 eval 'once status b/b | grep -q done'
+		kill -TERM $!
+		assert_job_status $! 143
+		items_are a:crashed b:done
+	done
+}
+
 @test "each: a rollout waits for a failed item that runs elsewhere, but not for a new one" {
 	touch a.hold a.fail
 	start_each a
@@ -274,19 +312,41 @@ freeze_at_result()
 # bats test_tags=slow,ci
 @test "each: while a request hangs, an item can write, and a shutdown does not finish it" {
 	any_store_start paxosd
-	touch a.hold b.hold c.hold
-	printf 'a\nb\n' | HOLDFAST_TRACE=1 once each -j 2 --store-timeout 1h --lost-after 1h b -c '
+	touch {a,b,c,d}.hold
+	printf 'a\nb\nd\n' | HOLDFAST_TRACE=1 once each -j 3 --store-timeout 1h --lost-after 1h b -c '
 		act "$1"; [ "$1" = b ] || exit 0
 		trap "exit 0" TERM; echo $$ >pid; seq 300000; act c & wait' >out 2>errors 3>&- &
-	await_held a b
+	await_held a b d
 	freeze_at_result a
 	rm b.hold
 	await_held c
 	kill -TERM $! "$(<pid)"
 	wait_until 60 has_exited pid
+	wait_until 60 has_exited d.held
 	any_store_signal CONT
 	assert_job_status $! 143
-	items_are a:done b:crashed
+	items_are a:done b:crashed d:crashed
+}
+
+# bats test_tags=slow,ci
+@test "each: a rollout does not claim an item that it chose before a failure" {
+	any_store_start paxosd
+	mkfifo pipe
+	exec {reader}<>pipe
+	touch b.hold b.fail
+	printf '%s\n' a b c | HOLDFAST_TRACE=1 once each -j 2 --max-failures 1 --store-timeout 3s \
+		b -c 'act "$1"; [ "$1" != a ] || seq 100000' >pipe 2>errors 3>&- &
+	wait_until 60 items_are a:done b:running # the output of a keeps c from being chosen
+	any_store_signal STOP
+	head -n 100000 <&"$reader" >/dev/null
+	wait_until 60 grep -q 'waiting for the store' errors
+	await_held b
+	rm b.hold
+	wait_until 60 sh -c '[ "$(grep -c flush-start errors)" = 2 ]'
+	any_store_signal CONT
+	assert_job_status $! 1
+	exec {reader}>&-
+	items_are a:done b:failed
 }
 
 # bats test_tags=slow,ci
