@@ -3,7 +3,9 @@
 # after common, and call end_jobs in teardown.
 #
 #	start_late_proxy STORE-URL [OPTION...]   sets late_url; the log is the file $late_log
-#	late_rule FAULT PATTERN [SKIP [COUNT]]   FAULT is hold, lose or refuse
+#	late_rule FAULT PATTERN [SKIP [COUNT]]   FAULT is hold, lose, refuse or stall
+#	late_await_stall [N]                     wait until N responses have stalled (default: 1)
+#	late_resume                              let one stalled response pass
 #	late_deliver                             deliver the held requests; fail if none was held
 #	late_reset                               remove all rules
 
@@ -30,6 +32,21 @@ late_deliver()
 {
 	grep -q '^hold ' "$late_log" || fail 'the proxy has held no request' || return 1
 	late_control deliver
+}
+
+late_has_stalled()
+{
+	assert_compare "$(grep -c '^stalled ' "$late_log")" -ge "$1"
+}
+
+late_await_stall()
+{
+	wait_until 60 late_has_stalled "${1:-1}"
+}
+
+late_resume()
+{
+	late_control resume
 }
 
 late_reset()

@@ -187,3 +187,70 @@ dcount_has_key()
 	[ -e watches ]
 	assert_equal "$(dcount get visits)" 1
 }
+
+# post PATH [BODY]: send a request to the store.
+post()
+{
+	curl -fsS --noproxy '*' --data-raw "${2:-"{}"}" "$store_url/v3/$1"
+}
+
+only_lease()
+{
+	post lease/leases | jq -er '.leases[0].ID'
+}
+
+# End the only lease, as the end of its window would.
+end_window()
+{
+	post lease/revoke "{\"ID\":\"$(only_lease)\"}"
+}
+
+window_has_aged()
+{
+	post lease/timetolive "{\"ID\":\"$(only_lease)\"}" | jq -e '.TTL | tonumber < 3599'
+}
+
+start_limit()
+{
+	dcount limit -s "$late_url" -t 1m --per 1h mail 1 >admitted 2>errors 3>&- &
+	caller=$!
+}
+
+@test "dcount limit: gives up if the store keeps responding more slowly than --per" {
+	late_rule stall lease/grant 0 5
+	start_limit
+	for attempt in 1 2 3 4 5; do
+		late_await_stall "$attempt"
+		end_window
+		late_resume
+	done
+	assert_job_status "$caller" 69
+	grep 'responds too slowly' errors
+	assert_equal "$(dcount get mail)" 0
+}
+
+# bats test_tags=slow,ci
+@test "dcount limit: after a late response, the window starts anew" {
+	late_rule stall /txn
+	late_rule stall lease/keepalive
+	start_limit
+	late_await_stall
+	wait_until 60 window_has_aged
+	late_resume
+	late_await_stall 2
+	late_resume
+	assert_job_status "$caller" 0
+	assert_file_is admitted 1
+}
+
+# bats test_tags=slow,ci
+@test "dcount limit: a response that comes after the window admits no second caller" {
+	late_rule stall /txn
+	start_limit
+	late_await_stall
+	wait_until 60 window_has_aged
+	end_window
+	dcount limit -t 1m --per 1h mail 1
+	late_resume
+	assert_job_status "$caller" 1
+}

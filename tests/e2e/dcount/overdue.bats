@@ -44,6 +44,9 @@ opens_despite()
 	[ "$(uniq watched | xargs)" = '1 2' ] || fail "$(cat watched)"
 	run -1 limit_at 3662
 	assert_equal "$(limit_at 90000)" 1
+	# A change starts from the value that get prints.
+	assert_equal "$(dcount_at 99000 get alerts)" 0
+	assert_equal "$(dcount_at 99000 cas alerts 0 1)" 1
 }
 
 restart_member()

@@ -2,20 +2,22 @@
 
     late_proxy.py STORE-URL [--percent N] [--seed N] [--max-delay SECONDS]
 
-It prints its URL, and then a line for each fault: "hold", "lose", "refuse" or "deliver", followed
-by the description of the request. A description is the path and the JSON body without spaces, with
+It prints its URL, and then a line for each fault: its name or "deliver", followed by the
+description of the request. A description is the path and the JSON body without spaces, with
 keys and values decoded, such as: /v3/kv/put {"key":"a","value":"1"}
 
 With --percent, it holds that share of the writes. It delivers each of them after a random number of
 later writes, or after a random delay of up to --max-delay, whichever comes first.
 
 A test controls it with POST requests, for which tests/lib/late_proxy.bash has functions. The body
-of the first three is a regular expression that is searched for in each description. They let
+of the first four is a regular expression that is searched for in each description. They let
 `skip` matching requests pass (default: 0), and then apply to `count` requests (default: 1).
 
     /proxy/hold?skip=N&count=N      close the connection, and keep the request
     /proxy/lose?skip=N&count=N      forward the request, and close the connection without a response
     /proxy/refuse?skip=N&count=N    respond as a member without a leader does, and drop the request
+    /proxy/stall?skip=N&count=N     forward the request, and keep back the response
+    /proxy/resume                   let one stalled response pass
     /proxy/deliver                  deliver all held requests in order, and wait for the responses
     /proxy/reset                    remove all rules
 
@@ -96,7 +98,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         elif fault == "refuse":
             self.respond(503, NO_LEADER)
         else:
-            self.forward(request)
+            self.forward(request, stalls=fault == "stall")
 
     do_GET = do_POST
 
@@ -106,10 +108,12 @@ class Handler(http.server.BaseHTTPRequestHandler):
         numbers = {name: int(value) for name, value in urllib.parse.parse_qsl(url.query)}
         if verb == "deliver":
             self.server.deliver()
+        elif verb == "resume":
+            self.server.resumptions.release()
         elif verb == "reset":
             self.server.rules = []
         else:
-            assert verb in ("hold", "lose", "refuse"), verb
+            assert verb in ("hold", "lose", "refuse", "stall"), verb
             self.server.rules.append(Rule(verb, pattern, **numbers))
         self.respond(200, b"")
 
@@ -119,10 +123,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(body)
 
-    def forward(self, request):
+    def forward(self, request, stalls):
         """Pass the response on in chunks, because that of a watch never ends."""
         with self.server.send(request) as response:
             self.server.deliver(lambda held: held.due_write <= self.server.writes)
+            if stalls:
+                self.server.log(f"stalled {request.describe()}")
+                self.server.resumptions.acquire()
             self.send_response_only(response.status)
             for name, value in response.getheaders():
                 if name.lower() not in HOP_HEADERS:
@@ -149,6 +156,7 @@ class LateProxy(http.server.ThreadingHTTPServer):
         self.writes = 0  # how many have been received
         self.lock = threading.Lock()
         self.delivery_lock = threading.Lock()
+        self.resumptions = threading.Semaphore(0)
 
     def handle_error(self, request, client_address):
         """If the client or the store has gone, closing the connection is all there is to do."""
