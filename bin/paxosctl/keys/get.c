@@ -93,16 +93,24 @@ static enum exit_code get(const struct get_config *c, struct store *store, struc
 	struct pages pages = pages_of(range);
 	enum exit_code code = EXIT_YES;
 	struct kv_reply reply;
-	bool is_empty = false;
+	bool is_empty = false, has_printed = false;
 	struct err err;
 
 	kv_reply_init(&reply);
 	while (!pages.is_over && code == EXIT_YES && !out_has_no_reader(out)) {
-		code = store_report_answer(pages_next(&pages, store, &reply, &err), &err);
+		enum store_result result = pages_next(&pages, store, &reply, &err);
+
+		/* The keys exist, but a compaction has discarded the revision of the first page. */
+		if (result == STORE_REFUSED && has_printed) {
+			err_wrap(&err, 0, "cannot read the remaining keys");
+			result = STORE_UNAVAILABLE;
+		}
+		code = store_report_answer(result, &err);
 		if (code != EXIT_YES)
 			break;
 		is_empty = reply.results[0].count == 0;
 		print(c, &reply, out);
+		has_printed = true;
 	}
 	kv_reply_release(&reply);
 	pages_release(&pages);

@@ -5,6 +5,7 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/member
+load ../../lib/late_proxy
 
 HEADER='"header":{"revision":"1"}'
 EMPTY="200 {$HEADER}"
@@ -85,8 +86,23 @@ failing()
 	assert_output_has 'cannot run the command'
 }
 
+@test "paxosctl get --prefix: a compaction between two pages does not look like a missing key" {
+	start --data d
+	printf 'put key%s value\n' {1..11} | paxosctl txn -t 60s # the first page has ten keys
+	start_late_proxy "$HOLDFAST_STORE"
+	late_rule stall /kv/range
+	paxosctl get -s "$late_url" -t 60s --prefix key 2>errors 3>&- &
+	reader=$!
+	late_await_stall
+	paxosctl compact -t 60s "$(paxosctl put -t 60s other 1)"
+	late_resume
+	assert_job_status "$reader" 69
+	grep 'cannot read the remaining keys: .*compacted' errors
+	assert_equal "$(paxosctl get -t 60s --prefix key | wc -l)" 11
+}
+
 @test "paxosctl decide: a response without the value is an unknown outcome" {
-	respond "200 {$HEADER,\"responses\":[{\"response_range\":{$HEADER}}]}"
+	respond "$EMPTY" "200 {$HEADER,\"responses\":[{\"response_range\":{$HEADER}}]}"
 	run -120 paxosctl decide --store-timeout 1m color red
 	assert_output_has 'the store did not return the value'
 }

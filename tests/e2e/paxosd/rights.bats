@@ -71,7 +71,8 @@ teardown()
 	start --data d
 	paxosctl user add root --role root <<<secret
 	start_late_proxy "$HOLDFAST_STORE"
-	late_rule lose /v3/kv/txn 0 1000000
+	late_rule lose /v3/kv/txn
+	late_rule refuse /v3/kv/range 1 1000000
 	paxosctl decide --store "$late_url" --store-timeout 1m name mine 3>&- 4>&- &
 	proposer=$!
 	wait_until 60 paxosctl decide name

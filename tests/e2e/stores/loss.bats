@@ -285,6 +285,22 @@ store_rows()
 	is_unwell lost restored
 }
 
+# bats test_tags=ci
+@test "loss: paxosctl decide writes nothing if a loss comes between its read and its write" {
+	any_store_start postgres
+	paxosctl decide --store-timeout 60s other value
+	mkfifo proceed
+	postgres_psql "$STORE" -c 'BEGIN; SELECT FROM holdfast.head FOR UPDATE' \
+		-c '\! touch locked; cat proceed' -c 'DELETE FROM holdfast.witnesses; COMMIT' 3>&- &
+	wait_until 60 test -e locked
+	paxosctl decide --store-timeout 5m color red 3>&- &
+	proposer=$!
+	wait_until 60 postgres_is_true "bool_or(wait_event_type = 'Lock') FROM pg_stat_activity"
+	: >proceed
+	assert_job_status "$proposer" 69
+	run -1 paxosctl get -t 60s holdfast/decide/color
+}
+
 @test "health: fails if PostgreSQL would refuse to create or change the store" {
 	any_store_start postgres
 	postgres_sql 'CREATE PUBLICATION shop FOR ALL TABLES'

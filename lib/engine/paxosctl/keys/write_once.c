@@ -4,31 +4,42 @@
  *
  * A proposal writes its value only if the key does not exist. This is idempotent: if the response
  * is lost, the proposal is retried, and finds its own value if the first attempt had won.
+ *
+ * While a loss is pending, a missing key may have been decided, so a proposal reads the key first.
  */
 #include "engine/paxosctl/keys/write_once.h"
 
 #include "client/open/options.h"
+#include "client/store_loss.h"
 #include "os/clock.h"
 #include "os/log.h"
 
 #include "base/banned.h"
 
-enum {
-	PAUSE_MS = 50 /* delay before retrying after an unknown outcome */
-};
+constexpr uint64_t PAUSE_MS = 50; /* delay before retrying after an unknown outcome */
+constexpr unsigned COMPACTIONS_MAX = 20; /* that may overtake one proposal */
 
-/* Atomically write the value if the key is absent, and read the key. */
-static enum store_result propose_once(struct store *s, struct span key, struct span value,
-				      struct kv_reply *reply, struct err *err)
+/*
+ * Atomically write the value if the key is absent, and read the key. `reply` comes from a read that
+ * has found neither the key nor a loss. The write repeats that read at its revision. Every loss
+ * discards the history, so the store refuses the write if it has recorded a loss in between.
+ */
+static enum store_result write_if_absent(struct store *s, struct span key, struct span value,
+					 struct kv_reply *reply, struct err *err)
 {
 	struct kv_op get = { .type = KV_OP_RANGE, .range.keys.key = key };
+	struct kv_op get_again = {
+		.type = KV_OP_RANGE,
+		.range = { .keys.key = key, .revision = reply->revision, .is_count_only = true }
+	};
 	struct kv_program p = { 0 };
 	enum store_result result;
 
 	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN,
 					      .txn = { .compare_count = 1,
-						       .success_count = 2,
+						       .success_count = 3,
 						       .failure_count = 1 } });
+	kv_program_add_op(&p, get_again);
 	kv_program_add_op(
 		&p, (struct kv_op){ .type = KV_OP_PUT, .put = { .key = key, .value = value } });
 	kv_program_add_op(&p, get); /* after the put, if the key was absent */
@@ -40,6 +51,30 @@ static enum store_result propose_once(struct store *s, struct span key, struct s
 	result = store_run(s, &p, reply, err);
 	kv_program_release(&p);
 	return result;
+}
+
+/* Return whether a read has found no decision in a store that may have lost one. */
+static bool may_be_lost(const struct store *s, const struct kv_reply *reply)
+{
+	return reply->item_count == 0 && store_loss_is_pending(s);
+}
+
+/* Read the key, and write it if it is certainly undecided. */
+static enum store_result propose_once(struct store *s, struct span key, struct span value,
+				      struct kv_reply *reply, struct err *err)
+{
+	struct kv_op get = { .type = KV_OP_RANGE, .range.keys.key = key };
+	enum store_result result;
+
+	for (unsigned i = 0; i < COMPACTIONS_MAX; i++) {
+		result = store_run_op(s, get, reply, err);
+		if (result != STORE_DONE || reply->item_count > 0 || may_be_lost(s, reply))
+			return result;
+		result = write_if_absent(s, key, value, reply, err);
+		if (result != STORE_REFUSED || reply->error != KV_ERR_COMPACTED)
+			return result;
+	}
+	return STORE_UNAVAILABLE;
 }
 
 /* Return whether it is still unknown if any attempt has written the value. */
@@ -71,7 +106,11 @@ enum exit_code write_once_propose(const struct write_once *once, struct store *s
 	if (may_have_written && result != STORE_DONE)
 		result = STORE_UNKNOWN; /* any other failure would imply that nothing was written */
 	code = store_report_answer(result, &err);
-	if (code == EXIT_YES && reply.item_count == 0) {
+	if (code == EXIT_YES && may_be_lost(s, &reply)) {
+		code = store_loss_report(s, "decide");
+		if (may_have_written)
+			code = EXIT_UNKNOWN;
+	} else if (code == EXIT_YES && reply.item_count == 0) {
 		log_error("decide: the store did not return the value");
 		code = EXIT_UNKNOWN;
 	}
@@ -134,6 +173,8 @@ enum exit_code write_once_read(const struct write_once *once, struct store *s, s
 		if (code == EXIT_YES) {
 			if (reply.item_count > 0)
 				once->on_decided(once->arg, &reply.items[0]);
+			else if (may_be_lost(s, &reply))
+				code = store_loss_report(s, "decide");
 			else if (once->wait_ms == 0)
 				code = EXIT_NO;
 			else

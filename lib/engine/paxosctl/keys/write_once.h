@@ -3,7 +3,8 @@
  * and every proposer learns that value.
  *
  * Both functions log errors of the store. If they return EXIT_YES, they have called on_decided
- * exactly once, with the winning value.
+ * exactly once, with the winning value. While a loss is pending (client/store_loss.h), they return
+ * EXIT_UNAVAILABLE for a key that has no value.
  */
 #ifndef ENGINE_PAXOSCTL_KEYS_WRITE_ONCE_H
 #define ENGINE_PAXOSCTL_KEYS_WRITE_ONCE_H
