@@ -119,6 +119,15 @@ groups:
           summary: 'The cluster {{ $labels.job }} has a {{ $labels.alarm }} alarm.'
           description: '"paxosctl alarm" names the members. See "alarm" in paxosctl-cluster(1).'
 
+      - alert: PaxosdLossPending
+        expr: max without (instance) (paxosd_store_loss_pending{job=~"paxosd.*"}) == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The cluster {{ $labels.job }} was restored, and refuses new jobs.'
+          description: 'Follow "After a loss of data" in holdfast-stores(7).'
+
       - alert: PaxosdCertificateExpiresSoon
         expr: |
           paxosd_tls_expiry_timestamp_seconds{job=~"paxosd.*", file=~"cert|ca"} - time()

@@ -191,6 +191,28 @@ tests:
               summary: 'The cluster paxosd has a NOSPACE alarm.'
               description: '"paxosctl alarm" names the members. See "alarm" in paxosctl-cluster(1).'
 
+  - name: one alert for a loss that all members report, until it is accepted
+    interval: 1m
+    input_series:
+      - series: paxosd_store_loss_pending{job="paxosd", instance="a"}
+        values: 1x5 0
+      - series: paxosd_store_loss_pending{job="paxosd", instance="b"}
+        values: 1x5 0
+    alert_rule_test:
+      - alertname: PaxosdLossPending
+        eval_time: 4m
+        exp_alerts: []
+      - alertname: PaxosdLossPending
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: paxosd}
+            exp_annotations:
+              summary: 'The cluster paxosd was restored, and refuses new jobs.'
+              description: 'Follow "After a loss of data" in holdfast-stores(7).'
+      - alertname: PaxosdLossPending
+        eval_time: 6m
+        exp_alerts: []
+
   - name: a certificate that expires 14 days after the second minute
     interval: 1m
     input_series:

@@ -10,7 +10,7 @@
 #include "engine/paxosd/call.h"
 
 /* Return whether any namespace has a loss that no operator has accepted. */
-bool api_loss_is_pending(const struct api *api);
+bool api_loss_is_pending(const struct replica *replica);
 
 /* Like api_header, but report any loss in the namespace of key, if it is a key of the tools. */
 Api__ResponseHeader *api_loss_header(struct api *api, uint64_t revision, struct span key);

@@ -85,7 +85,7 @@ void api_status(struct api_call *call, const ProtobufCMessage *message)
 	replica_status(api->replica, &replica);
 	kv_status(replica_kv(api->replica), &kv);
 	response = api_response(api, &api__status_response__descriptor, kv.revision);
-	response->header->lost = api_loss_is_pending(api);
+	response->header->lost = api_loss_is_pending(api->replica);
 	response->version = arena_copy(&api->arena, SPAN_LITERAL(API_VERSION));
 	response->dbsize = response->dbsizeinuse = (int64_t)kv.bytes;
 	response->dbsizequota = (int64_t)replica.quota_bytes;

@@ -59,7 +59,7 @@ replace_paxosd()
 	paxosctl restore backup restored
 	paxosd -d restored -l "${store_url#http://}" >paxosd.log 2>&1 3>&- 4>&- &
 	store_pid=$!
-	wait_until 60 paxosctl health -t 1s
+	wait_until 60 paxosctl accept-loss -t 1s
 }
 
 compact_all()

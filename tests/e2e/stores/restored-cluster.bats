@@ -26,10 +26,10 @@ restore()
 	start_joined -l 127.0.0.1:0 --data "$2"
 }
 
-@test "restored cluster: each namespace with jobs or counters is stopped until accept-loss" {
+@test "restored cluster: each namespace with records of the tools is stopped until accept-loss" {
 	start --data old
 	dcount next -t 60s invoice
-	in_namespace a paxosctl put -t 60s holdfast/other value
+	in_namespace a paxosctl put -t 60s holdfast-other value
 	in_namespace a-b once --store-timeout 60s early -- echo result
 	paxosctl put -t 60s holdfast-ns/no-slash value
 	paxosctl snapshot -t 60s backup
@@ -74,9 +74,28 @@ restore()
 	assert_equal "$(dcount next -t 60s invoice)" 2
 }
 
-@test "restored cluster: one that has only locks and keys is not stopped" {
+loss_metric()
+{
+	curl -fsS --noproxy '*' "$HOLDFAST_STORE/metrics" | sed -n 's/^paxosd_store_loss_pending //p'
+}
+
+@test "restored cluster: any record of the tools stops its namespace, and shows in a metric" {
 	start --data old
-	dlock acquire --store-timeout 60s --ttl 1h job
+	paxosctl decide --store-timeout 60s color blue
+	in_namespace locks dlock acquire --store-timeout 60s --ttl 1h job
+	in_namespace transactions paxosctl put -t 60s holdfast/tpc/identity 1
+	assert_equal "$(loss_metric)" 0
+	restore old new
+	assert_equal "$(loss_metric)" 1
+	run -69 paxosctl decide --store-timeout 60s size large
+	run -69 in_namespace locks dcount next -t 60s invoice
+	run -69 in_namespace transactions dcount next -t 60s invoice
+	paxosctl accept-loss -t 60s
+	assert_equal "$(loss_metric)" 0
+}
+
+@test "restored cluster: one that has only the keys of other programs is not stopped" {
+	start --data old
 	paxosctl put -t 60s color blue
 	restore old new
 	[[ $stderr != *accept-loss* ]]

@@ -11,20 +11,16 @@
 
 #include "base/banned.h"
 
-enum {
-	BOUND_BYTES = NAMESPACE_PREFIX_BYTES + 32
-};
-
-/* Return whether a namespace has a key in holdfast/NAME/, or in holdfast/NAME-PART. */
-static bool has_records(const struct kv *kv, const char *prefix, const char *name)
+/* Return whether a namespace has a key under holdfast/, where the tools keep their records. */
+static bool has_records(const struct kv *kv, const char *prefix)
 {
-	char from[BOUND_BYTES], end[BOUND_BYTES];
+	char from[NAMESPACE_PREFIX_BYTES + sizeof("holdfast/")], end[sizeof(from)];
 	struct kv_range range = { .limit = 1, .is_keys_only = true };
 	struct kv_reply reply;
 	bool is_found;
 
-	(void)snprintf(from, sizeof(from), "%sholdfast/%s-", prefix, name);
-	(void)snprintf(end, sizeof(end), "%sholdfast/%s0", prefix, name); /* '0' follows '/' */
+	(void)snprintf(from, sizeof(from), "%sholdfast/", prefix);
+	(void)snprintf(end, sizeof(end), "%sholdfast0", prefix); /* '0' follows '/' */
 	range.keys = (struct kv_keys){ .key = span_str(from), .end = span_str(end) };
 	kv_reply_init(&reply);
 	is_found = kv_range(kv, &range, &reply) != KV_OK || reply.item_count > 0;
@@ -36,7 +32,7 @@ static bool record_namespace(struct kv *kv, const char *prefix)
 {
 	char key[STORE_LOSS_KEY_BYTES];
 
-	if (!has_records(kv, prefix, "once") && !has_records(kv, prefix, "count"))
+	if (!has_records(kv, prefix))
 		return false;
 	direct_put(kv, (struct kv_put){ .key = store_loss_key(span_str(prefix), key),
 					.value = SPAN_LITERAL("restored") });

@@ -1,12 +1,12 @@
 /*
- * Records, in a store that is being restored, that it may have forgotten jobs and issued numbers.
+ * Records, in a store that is being restored, that it may have forgotten finished work.
  */
 #ifndef ENGINE_PAXOSCTL_OFFLINE_LOSS_RECORD_H
 #define ENGINE_PAXOSCTL_OFFLINE_LOSS_RECORD_H
 
 #include "core/kv/kv.h"
 
-/* Record a loss for each namespace that once or dcount has used. Return whether there is any. */
+/* Record a loss for each namespace with keys under holdfast/. Return whether there is any. */
 bool loss_record_add(struct kv *kv);
 
 #endif

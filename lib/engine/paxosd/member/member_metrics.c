@@ -12,6 +12,7 @@
 
 #include "base/num.h"
 #include "core/kv/lease.h"
+#include "engine/paxosd/loss.h"
 
 #include "base/banned.h"
 
@@ -163,6 +164,9 @@ static void write_store(const struct replica *replica, const struct replica_stat
 		      kv_lease_usage(replica_kv(replica), NULL));
 	metrics_gauge(w, "store_lease_usage_limit", "Usage at which long leases are refused.",
 		      KV_LONG_LEASE_USAGE_MAX);
+	metrics_gauge(w, "store_loss_pending",
+		      "Whether the store was restored, and awaits paxosctl accept-loss.",
+		      api_loss_is_pending(replica));
 	metrics_begin(w, "alarm_active", METRICS_GAUGE, "Whether any member has this alarm.");
 	/* Each array lists the members with that alarm. Unused elements are 0. */
 	metrics_sample(w, &(struct metrics_label){ "alarm", "NOSPACE" }, 1, s->no_space[0] != 0);
