@@ -1,12 +1,15 @@
 /*
- * Lets a tool find out that a store may have lost data, because it was flushed or restored, or
- * because a replica took over.
+ * Stops work that could repeat because a store may have lost data, as in a restore or a failover.
  *
- * The store records such a loss until an operator runs `paxosctl accept-loss`. A database does so
- * for all namespaces, and paxosd in one key for each namespace that is affected.
- * Meanwhile the store still serves every request, so that it can be repaired, and a lost key looks
- * as if it had never existed. If a missing key would make the caller issue a number again or run a
- * command again, the caller must therefore check for a loss after its read.
+ * The store records a loss until an operator runs `paxosctl accept-loss`. A database does so for
+ * all namespaces, and paxosd in one key for each namespace that is affected. Meanwhile the store
+ * serves every request, so that it can be repaired, and a lost key looks as if it had never existed.
+ *
+ * The rule: while a loss is pending, the store cannot prove that something has not happened yet. A
+ * caller that needs this proof checks store_loss_is_pending after its read, and then exits through
+ * store_loss_report. That applies to a new run of once, a number of a sequence, a new or undecided
+ * transaction, and an undecided name of `paxosctl decide`. A record that the store still has remains
+ * valid, and all other work goes on. tests/e2e/stores/loss-verbs.bats lists every verb.
  */
 #ifndef CLIENT_STORE_LOSS_H
 #define CLIENT_STORE_LOSS_H
@@ -17,8 +20,9 @@
 #define STORE_LOSS_KEY_PREFIX "holdfast-lost/"
 #define STORE_LOSS_OF_CLUSTER "the store was restored, and may lack its latest changes"
 #define STORE_LOSS_REMEDY \
-	"in every namespace, raise lost sequences with dcount set, and stop the callers of " \
-	"finished jobs that must not repeat; then run: paxosctl accept-loss"
+	"in every namespace, raise lost sequences with dcount set, settle the transactions that " \
+	"tpc-coord recover reports, and stop the callers of finished work that must not repeat; " \
+	"then run: paxosctl accept-loss"
 
 enum {
 	STORE_LOSS_KEY_BYTES = sizeof(STORE_LOSS_KEY_PREFIX) + NAMESPACE_PREFIX_BYTES

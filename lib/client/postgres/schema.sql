@@ -992,7 +992,8 @@ CREATE FUNCTION holdfast.take_over(h holdfast.head, seen bigint, clock timestamp
 RETURNS holdfast.head LANGUAGE plpgsql AS $$
 DECLARE
     is_new boolean := h.started_at IS NULL;
-    may_have_lost boolean := seen > h.revision
+    has_lost boolean := seen > h.revision; -- the client has seen a write that this server lacks
+    may_have_lost boolean := has_lost
         OR h.next_expiry <= h.recovery_end -- the restart has interrupted a recovery period
         OR CASE WHEN is_new THEN holdfast.was_promoted(h, clock) ELSE NOT holdfast.is_intact(h) END;
 BEGIN
@@ -1011,18 +1012,23 @@ BEGIN
         PERFORM holdfast.resume_locks(h, clock);
     END IF;
     h.started_at := pg_postmaster_start_time();
-    -- A new timeline may lack any number of writes, unless the server was streaming when it was
-    -- promoted. It was not if it has replayed more than it has received, or if the received
-    -- position is still the start of a segment, which is where streaming would have begun.
+    -- A new timeline may lack any number of writes, unless the server had streamed the log, and has
+    -- replayed all that it received. A recovery target stops the replay early. A server has not
+    -- streamed if it has replayed more than it has received. Until it streams, the received position
+    -- is the start of a segment. An idle log can rest there too, so that position is accepted if the
+    -- server has replayed a transaction that committed after the server's own start.
     IF h.timeline <> holdfast.timeline()
        AND split_part(h.timeline, '/', 1) = split_part(holdfast.timeline(), '/', 1) THEN
-        h.is_restored := h.is_restored OR holdfast.try_query($q$
+        has_lost := has_lost OR EXISTS (
+            SELECT FROM unnest(ARRAY['', '_lsn', '_name', '_time', '_xid']) AS kind
+            WHERE current_setting('recovery_target' || kind, true) <> '');
+        has_lost := has_lost OR holdfast.try_query($q$
             SELECT (received >= pg_last_wal_replay_lsn()
-                    AND (received - '0/0') % pg_size_bytes(current_setting('wal_segment_size')) > 0)
-                   IS TRUE
+                    AND ((received - '0/0') % pg_size_bytes(current_setting('wal_segment_size')) > 0
+                         OR pg_last_xact_replay_timestamp() > pg_postmaster_start_time())) IS TRUE
             FROM pg_last_wal_receive_lsn() AS received $q$) IS NOT DISTINCT FROM 'false';
     END IF;
-    h.is_restored := h.is_restored OR (h.location <> holdfast.location()) IS TRUE;
+    h.is_restored := h.is_restored OR has_lost OR (h.location <> holdfast.location()) IS TRUE;
     PERFORM holdfast.replace_witnesses();
     h.location := holdfast.location();
     h.timeline := holdfast.timeline();
@@ -1263,8 +1269,8 @@ BEGIN
     END IF;
     IF h.is_restored AND answer[1] = 'ok' AND verb IN ('run', 'renew', 'inspect') THEN
         answer := array_cat(answer, ARRAY[
-            'lost', 'the store was restored or copied, or a standby that was not streaming has '
-                    'taken over, so it may lack its latest changes']::bytea[]);
+            'lost', 'the store was restored or copied, or may have lost its latest changes in a '
+                    'failover or crash']::bytea[]);
     END IF;
     RETURN array_cat(ARRAY[answer[1], holdfast.field(h.revision)], answer[2:]);
 END $$;
@@ -1406,7 +1412,7 @@ SET max_parallel_workers_per_gather = 0
 SET jit = off
 AS $$
 DECLARE
-    -- Version 2 of all functions. Raise it with each change, so that clients replace older ones.
+    -- Version 3 of all functions. Raise it with each change, so that clients replace older ones.
     reply bytea[];
 BEGIN
     IF pg_is_in_recovery() THEN

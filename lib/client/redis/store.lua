@@ -254,7 +254,8 @@ local HEAD_NUMBERS = {
 	'history_revisions', 'history_bytes', -- the size of the history
 	'failover_wait_s',
 	'recovery_end_ms',
-	'was_flushed', -- 1 from a flush or a promotion until accept-loss
+	'was_flushed', -- 1 or 2 from a loss until accept-loss; see record_loss
+	'is_tolerable', -- 1 if a client that accepts data loss may ignore was_flushed
 	'had_replicas', -- 1 if the store has ever been seen on a server with replication
 }
 -- The identity of the server that ran the last request.
@@ -1028,6 +1029,22 @@ local function begin_recovery(since_ms)
 	head.recovery_end_ms = math.max(head.recovery_end_ms, end_ms)
 end
 
+local function has_loss()
+	return (head.was_flushed or 0) > 0
+end
+
+-- Record a loss other than a flush, for all clients that do not accept data loss. Clients of
+-- 1.0.0-rc.11 ignore is_tolerable, and stop only if was_flushed is 1. They are assumed to have the
+-- same accept_data_loss as this client.
+local function record_loss()
+	if not has_loss() then
+		head.is_tolerable = 1
+	end
+	if head.was_flushed ~= 1 then
+		head.was_flushed = accepts_data_loss and 2 or 1
+	end
+end
+
 local function has_evicted()
 	return can_evict() and call('INFO', 'stats'):find('\nevicted_keys:[1-9]')
 end
@@ -1062,6 +1079,8 @@ local function create_store(seen, has_remains)
 	head.had_replicas = head.had_replicas or 0
 	if not has_remains and has_run('flushall', 'flushdb') then
 		head.was_flushed = 1
+	elseif has_remains or seen > 0 then
+		record_loss()
 	end
 	if lost_ms then
 		begin_recovery(lost_ms)
@@ -1072,13 +1091,14 @@ end
 -- has seen. The replication ID also changes when the first replica connects, which loses nothing.
 local function handle_new_identity(seen)
 	local is_other_process = head.run_id ~= info_field('run_id')
-	local may_have_lost = seen > head.revision or is_other_process or was_promoted()
+	local has_lost = seen > head.revision
+	local may_have_lost = has_lost or is_other_process or was_promoted()
 	-- The same process may have been a replica since the last request, and been promoted again.
 	local is_new_primary = is_other_process and was_promoted() or
 		head.replid ~= info_field('master_replid') and has_previous_replid()
 	leap(seen)
-	if is_new_primary and not accepts_data_loss then
-		head.was_flushed = 1 -- replication is asynchronous
+	if has_lost or is_new_primary then -- replication is asynchronous
+		record_loss()
 	end
 	if may_have_lost then
 		begin_recovery(now_ms)
@@ -1289,7 +1309,7 @@ end
 verbs['accept-loss'] = function()
 	local revision = take_number()
 	-- Every loss compacts the history, so this refuses a request from before the latest one.
-	if head.was_flushed == 1 and revision < head.compacted then
+	if has_loss() and revision < head.compacted then
 		fail(ERR.COMPACTED)
 	end
 	return function()
@@ -1428,9 +1448,11 @@ local function append_notices(reply, verb)
 	if has_notices and recovery_ms() > 0 then
 		append(reply, 'recovering', text(recovery_ms()))
 	end
-	if (has_notices or verb == verbs.inspect) and head.was_flushed == 1 then
-		append(reply, 'lost', 'the server has run FLUSHDB or FLUSHALL, or was promoted ' ..
-			'from a replica, so the store may have lost data, unless it is new')
+	local is_tolerated = accepts_data_loss and head.is_tolerable == 1
+	if (has_notices or verb == verbs.inspect) and has_loss() and not is_tolerated then
+		append(reply, 'lost', 'the server has run FLUSHDB or FLUSHALL, was promoted from ' ..
+			'a replica, or lacks earlier writes, so the store may have lost data, ' ..
+			'unless it is new')
 	end
 end
 

@@ -240,7 +240,7 @@ critical()
 	postgres_expect 'ok *' run put result v 3 '' put held changed 1 ''
 
 	end_recovery
-	postgres_expect 'ok * 0 0 0' run range held '' 0 0 0 0 '' 0 0 0 0
+	postgres_expect 'ok * 0 0 0 lost *' run range held '' 0 0 0 0 '' 0 0 0 0
 	SEEN=8100000000000000 postgres_expect ok set-wait 1
 	postgres_is_true "recovery_end > now() + '100 s' FROM holdfast.head"
 }

@@ -84,7 +84,7 @@ assert_no_loss()
 
 @test "postgres upgrade: the owner's first call replaces the functions, and changes nothing else" {
 	new=$(new_functions)
-	for release in rc.9 rc.10; do
+	for release in rc.9 rc.10 rc.11; do
 		old_store $release
 		admit_guest
 		before=$(privileges)
@@ -186,7 +186,7 @@ assert_no_loss()
 # If this fails, raise the version in schema.sql, and freeze a sample with the new functions.
 @test "postgres upgrade: no function has changed without a new version" {
 	new=$(new_functions)
-	load_dump rc.11
+	load_dump rc.12
 	paxosctl get -t 60s color
 	assert_equal "$(functions)" "$new"
 }

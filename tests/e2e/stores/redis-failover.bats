@@ -213,7 +213,7 @@ contend_after_failover()
 	assert_reply 'ok *' run put result v 3 '' put held changed 1 ''
 
 	end_recovery
-	assert_reply 'ok * 0 0 0' run range held '' 0 0 0 0 '' 0 0 0 0
+	assert_reply 'ok * 0 0 0 lost *' run range held '' 0 0 0 0 '' 0 0 0 0
 	assert_reply ok grant 4 600 lock
 }
 

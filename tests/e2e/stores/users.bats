@@ -94,7 +94,7 @@ basics()
 
 	# The standby was not streaming, so new runs also wait for an operator.
 	run -69 once -n fresh -- touch ran
-	assert_output_has 'a standby that was not streaming has taken over'
+	assert_output_has 'may have lost its latest changes in a failover'
 	paxosctl accept-loss
 	kill -CONT "${waiters[1]}"
 	run -69 --separate-stderr once -n fresh -- touch ran
