@@ -30,14 +30,19 @@ int mountinfo_parse(struct span line, struct mountinfo *out)
 	device = next_field(&line, ' ');
 	(void)next_field(&line, ' '); /* the root */
 	m.point = next_field(&line, ' ');
+	field = next_field(&line, ' '); /* its first option is "ro" or "rw" */
+	m.is_mount_read_only = span_equal(next_field(&field, ','), SPAN_LITERAL("ro"));
 	while (span_cut(&line, ' ', &field) && !span_equal(field, SPAN_LITERAL("-")))
-		continue; /* skip the mount options and the tags */
+		continue; /* skip the tags */
 	field = next_field(&line, ' ');
 	m.type = next_field(&field, '.'); /* a subtype may follow, as in "fuse.sshfs" */
 	m.subtype = field;
 	(void)next_field(&line, ' '); /* the source */
 	/* The first option of the superblock is "ro" or "rw". */
 	m.is_read_only = span_equal(next_field(&line, ','), SPAN_LITERAL("ro"));
+	m.is_shut_down = false;
+	while (line.len > 0 && span_equal(m.type, SPAN_LITERAL("ext4")))
+		m.is_shut_down |= span_list_has("emergency_ro shutdown", next_field(&line, ','));
 	if (m.point.len == 0 || m.type.len == 0)
 		return -EINVAL; /* the line is incomplete */
 	if (num_parse(id, 0, UINT64_MAX, &m.id) < 0 ||

@@ -16,6 +16,8 @@ struct mountinfo {
 	struct span type; /* without a subtype: "fuse" for "fuse.sshfs" */
 	struct span subtype; /* "sshfs" for "fuse.sshfs"; empty if there is none */
 	bool is_read_only; /* of the file system, which a read-only bind mount does not affect */
+	bool is_mount_read_only; /* of this mount alone */
+	bool is_shut_down; /* ext4 has stopped writing after an error, although it may show "rw" */
 };
 
 /* Parse a line without its newline. The spans point into the line. Return 0 or -EINVAL. */

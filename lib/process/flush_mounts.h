@@ -6,13 +6,18 @@
 #define PROCESS_FLUSH_MOUNTS_H
 
 #include "base/buf.h"
+#include "process/flush_baseline.h"
 
 /*
- * Flush the file systems, and append a warning about those that had to be skipped, if any. Return
- * false if the outcome is unknown, because a write was lost or another process has killed a helper.
+ * Flush the file systems, and name those that have failed or had to be skipped in `report`, which
+ * must be empty. Return false if the outcome is unknown, because a write may have been lost since
+ * the baseline, or because another process has killed a helper.
  *
  * The calling process must have one thread and no children, and must block SIGCHLD.
  */
-[[nodiscard]] bool flush_mounts(struct buf *warning);
+[[nodiscard]] bool flush_mounts(const struct flush_baseline *baseline, struct buf *report);
+
+/* Likewise, but flush only the disks that are recorded as dead, so as to update that record. */
+void flush_mounts_retry_dead(void);
 
 #endif

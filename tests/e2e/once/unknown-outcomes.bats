@@ -91,12 +91,12 @@ load ../../lib/runbook
 	run_is crashed
 }
 
-@test "flush: a file system that keeps failing is named, and stops no job" {
+@test "flush: a file system that keeps failing crashes a run that has no record of it" {
 	compile_preload failing_sync
 	LD_PRELOAD=$PWD/failing_sync.so FAILING_SYNC_DIR=/ FAILING_SYNC_COUNT=100 \
-		run -0 once r -- true
+		run -120 once r -- true
 	assert_output_has 'write errors'
-	run_is 'done'
+	run_is crashed
 }
 
 @test "hints: a runbook under a lock gets no line that would resume it without the lock" {

@@ -37,6 +37,16 @@ static void test_mountinfo__only_the_superblock_makes_a_file_system_read_only(vo
 	(void)state;
 	assert_false(parsed("1 2 8:1 / /a ro - ext4 ro rw,errors=remount-ro").is_read_only);
 	assert_true(parsed("1 2 8:1 / /a rw - ext4  ro,discard").is_read_only);
+	assert_true(parsed("1 2 8:1 / /a ro,relatime - ext4 a rw").is_mount_read_only);
+	assert_false(parsed("1 2 8:1 / /a rw - ext4 a ro").is_mount_read_only);
+}
+
+static void test_mountinfo__ext4_shows_its_shutdown_as_an_option(void **state)
+{
+	(void)state;
+	assert_true(parsed("1 2 8:1 / /a rw - ext4 a rw,emergency_ro").is_shut_down);
+	assert_true(parsed("1 2 8:1 / /a rw - ext4 a rw,shutdown,discard").is_shut_down);
+	assert_false(parsed("1 2 8:1 / /a rw - ext4 shutdown rw,errors=remount-ro").is_shut_down);
 }
 
 static void test_mountinfo__an_incomplete_line_is_refused(void **state)

@@ -19,8 +19,14 @@ static enum outcome {
 	HUNG
 } outcome;
 
-bool flush_mounts(struct buf *report)
+void flush_mounts_retry_dead(void)
 {
+	/* The host may have a dead disk, which this test leaves alone. */
+}
+
+bool flush_mounts(const struct flush_baseline *baseline, struct buf *report)
+{
+	(void)baseline;
 	/* An open standard stream would keep the caller's pipeline waiting. */
 	for (int fd = 0; fd <= 2; fd++)
 		if (fcntl(fd, F_GETFD) >= 0)
@@ -67,7 +73,7 @@ static void test_flush__a_warning_is_due_once_after_ten_seconds(void **state)
 	(void)state;
 	fake_clock_start();
 	outcome = HUNG;
-	flush_start(&f, "--no-sync");
+	flush_start(&f, &(struct flush_baseline){}, "--no-sync");
 	assert_true(f.child > 0);
 	for (size_t i = 0; i < 2; i++) {
 		fake_clock_advance_ms(5000);

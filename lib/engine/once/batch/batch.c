@@ -275,6 +275,10 @@ static void check_flush(struct batch_loop *l)
 		else if (state != FLUSH_DONE) /* a lost write may be that of any running command */
 			job->has_lost_write = true;
 	}
+	if (count_jobs(l, JOB_RUNNING) + count_jobs(l, JOB_EXITED) == 0)
+		l->pool.has_baseline = false;
+	else if (state != FLUSH_DONE) /* so that the error does not crash later commands too */
+		flush_prepare(&l->pool.baseline);
 }
 
 /* A command that has only just started may be a short one, and can then share the next flush. */
@@ -295,7 +299,7 @@ static void start_flush(struct batch_loop *l)
 {
 	if (count_jobs(l, JOB_FLUSHING) == 0 && count_jobs(l, JOB_EXITED) > 0 &&
 	    !awaits_short_commands(l)) {
-		flush_start(&l->flush, "--no-sync");
+		flush_start(&l->flush, &l->pool.baseline, "--no-sync");
 		for (size_t i = 0; i < l->batch->job_count; i++)
 			if (l->jobs[i].state == JOB_EXITED)
 				l->jobs[i].state = JOB_FLUSHING;
@@ -546,6 +550,7 @@ static enum exit_code run_due_items(struct once_batch *b)
 	if (code == EXIT_YES)
 		code = run_with_signals(&l);
 	item_place_setup_close(&l.pool.places);
+	flush_baseline_release(&l.pool.baseline);
 	batch_session_close(&l.pool.session);
 	fd_release(liveness_fd);
 	return code;

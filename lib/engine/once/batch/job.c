@@ -156,6 +156,10 @@ static enum item_job_state start(struct item_job *job, char *const *argv)
 
 	job->has_run = true;
 	job->has_ended = job->has_lost_write = false;
+	if (!job->call.skips_flush && !job->pool->has_baseline) {
+		flush_prepare(&job->pool->baseline);
+		job->pool->has_baseline = true;
+	}
 	job->start_ms = clock_now_ms();
 	c->run.argv = argv;
 	c->attempt = job->call.run.record.attempt;

@@ -10,6 +10,7 @@
 #include "engine/once/batch/place.h"
 #include "engine/once/batch/session.h"
 #include "engine/once/batch/survey.h"
+#include "process/flush.h"
 
 enum item_job_state {
 	JOB_FREE,
@@ -35,6 +36,9 @@ struct job_pool {
 	int end_signal; /* the commands are being terminated because of this signal; or 0 */
 	const struct item_job *printer; /* the job whose output is partly written, or NULL */
 	int awaited_fd; /* if there is one: the descriptor that must become writable */
+	/* For the flush. Commands that overlap share the baseline of the first. */
+	struct flush_baseline baseline;
+	bool has_baseline;
 };
 
 struct item_job {
