@@ -1,6 +1,7 @@
 /*
  * Notes the sessions of a command's daemons and workers. To find the daemons, this reads only the
- * kernel's list of this process's children, so it is cheap enough to be repeated while a command runs.
+ * kernel's list of this process's children, so it is cheap enough to be repeated while a command
+ * runs.
  */
 #include "process/daemons.h"
 
@@ -62,8 +63,9 @@ static struct descendant mark_now(void)
 	const pid_t child = fork();
 	struct descendant mark = { .pid = (uint64_t)child };
 
-	while (child == 0)
-		(void)pause();
+	if (child == 0)
+		for (;;)
+			(void)pause();
 	if (child > 0) {
 		mark.started = descendants_start_time(child);
 		(void)kill(child, SIGKILL); /* not reaped, so the ID is still valid */

@@ -46,8 +46,8 @@ static struct span path_of(const char *url, struct span text)
 }
 
 /*
- * Return whether a name may end in a comment that would select another store. Unlike a database on a
- * server, a local store is created under any name, so the rule for a new one is stricter.
+ * Return whether a name may end in a comment that would select another store. Unlike a database on
+ * a server, a local store is created under any name, so the rule for a new one is stricter.
  */
 static bool may_have_comment(const char *url, struct span path)
 {
