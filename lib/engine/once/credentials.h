@@ -10,7 +10,7 @@
 enum credential_kind : uint8_t {
 	CREDENTIAL_NONE,
 	CREDENTIAL_SECRET, /* masked in all output, and not compared */
-	CREDENTIAL_LOOKALIKE /* compared, although the name contains such a word, as MAX_TOKENS does */
+	CREDENTIAL_LOOKALIKE /* compared, although its name is similar, as MAX_TOKENS is */
 };
 
 /* Classify a variable by its name, in upper or lower case. */

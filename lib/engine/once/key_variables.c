@@ -8,8 +8,8 @@
  * A variable without an entry was unset. Words such as $NF in an awk program therefore take no
  * space, and a record that has lost its hashes refuses a value instead of accepting every value.
  *
- * Three kinds of entry are optional, because older records lack them. They are compared only if they
- * exist:
+ * Three kinds of entry are optional, because older records lack them. They are compared only if
+ * they exist:
  *
  * - A variable such as SECRET_NAME or MAX_TOKENS, which has an entry even if it is unset.
  * - The file on standard input, under the name "<".

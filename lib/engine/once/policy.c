@@ -12,7 +12,7 @@
 
 #include "base/banned.h"
 
-constexpr uint64_t RETRY_MS_MAX = 60'000; /* the delay stops doubling here */
+constexpr uint64_t RETRY_MS_MAX = 60'000; /* by default, the delay stops doubling here */
 
 /* --- Options. */
 
@@ -69,6 +69,18 @@ bool command_options_have_probe(const struct command_options *o)
 	return o->on_crash != NULL && span_starts(span_str(o->on_crash), SPAN_LITERAL("ask:"));
 }
 
+bool command_options_match_output(const struct command_options *o, struct span output)
+{
+	for (size_t i = 0; i < o->retry_texts.count; i++) {
+		const struct span text = span_str(o->retry_texts.items[i]);
+
+		for (struct span rest = output; rest.len > 0; rest = span_from(rest, 1))
+			if (span_case_starts(rest, text))
+				return true;
+	}
+	return false;
+}
+
 /* --- Decisions. */
 
 static bool retries_on(const struct command_options *o, unsigned code)
@@ -84,7 +96,7 @@ static bool is_wait(char *const *argv)
 	return strcmp(argv[1], "wait") == 0 || strcmp(argv[1], "until") == 0;
 }
 
-static enum recorded_end end_of(const struct command_options *o, const struct attempt *a)
+static enum recorded_end end_of(const struct command_options *o, const struct attempt_facts *a)
 {
 	const struct recorded_result *r = &a->result;
 
@@ -100,14 +112,18 @@ static enum recorded_end end_of(const struct command_options *o, const struct at
 	return RECORDED_EXITED;
 }
 
-static bool asks_for_retry(const struct command_options *o, const struct attempt *a)
+static bool asks_for_retry(const struct command_options *o, const struct attempt_facts *a)
 {
 	if (a->result.code == 0 || a->retry >= o->retries)
 		return false;
-	return o->retry_on == nullptr || retries_on(o, a->result.code);
+	if (retries_on(o, a->result.code))
+		return true;
+	if (o->retry_texts.count > 0) /* a command that hangs prints no error */
+		return a->has_retry_text || a->result.code == EXIT_DEADLINE;
+	return o->retry_on == nullptr;
 }
 
-static bool may_retry_crash(const struct command_options *o, const struct attempt *a)
+static bool may_retry_crash(const struct command_options *o, const struct attempt_facts *a)
 {
 	switch (a->kind) {
 	case ATTEMPT_OF_KEY:
@@ -122,7 +138,7 @@ static bool may_retry_crash(const struct command_options *o, const struct attemp
 	return a->result.end == RECORDED_TIMED_OUT || retries_on(o, a->result.code);
 }
 
-enum attempt_verdict attempt_judge(const struct command_options *o, const struct attempt *a,
+enum attempt_verdict attempt_judge(const struct command_options *o, const struct attempt_facts *a,
 				   enum recorded_end *end)
 {
 	*end = end_of(o, a);
@@ -135,7 +151,11 @@ enum attempt_verdict attempt_judge(const struct command_options *o, const struct
 
 uint64_t attempt_pause_ms(const struct command_options *o, uint64_t retry, uint64_t random_bits)
 {
-	const uint64_t max_ms = num_max(o->retry_delay_ms, RETRY_MS_MAX);
+	uint64_t max_ms = o->retry_max_ms;
 
+	if (max_ms <= o->retry_delay_ms)
+		return max_ms; /* the user has asked for a fixed pause */
+	if (max_ms == UINT64_MAX)
+		max_ms = num_max(o->retry_delay_ms, RETRY_MS_MAX);
 	return backoff_jitter_ms(backoff_ms(o->retry_delay_ms, max_ms, retry), random_bits);
 }

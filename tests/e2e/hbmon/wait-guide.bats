@@ -73,7 +73,7 @@ follow()
 	local line waiter
 
 	needs_program git
-	line=$(doc_block wait-and-retry 'git fetch')
+	line=$(doc_block wait-and-retry '5 -- git fetch')
 	doc_block README 'git fetch' | grep -F "$line "
 	git init -q -b main away
 	git -C away -c user.name=a -c user.email=a@example.com commit -q --allow-empty -m first
@@ -85,6 +85,30 @@ follow()
 	mv away remote
 	wait "$waiter"
 	git rev-parse --verify origin/main
+}
+
+@test "wait guide: retries a fetch while the server is down, but not for a wrong repository" {
+	local line port waiter
+
+	needs_program git
+	line=$(doc_block wait-and-retry '--retry-if-output' | sed 's/ 30 / 1000 /; s/ 5s/ 200ms/g')
+	port=$(free_port)
+	git init -q -b main www
+	git -C www -c user.name=a -c user.email=a@example.com commit -q --allow-empty -m first
+	git -C www update-server-info
+	git init -q .
+	git remote add origin "http://127.0.0.1:$port/.git"
+	export no_proxy=127.0.0.1 LC_ALL=C
+	sh -c "$line" </dev/null 2>log 3>&- &
+	waiter=$!
+	wait_until 60 grep -q 'retry 2 of 1000 in 200ms' log
+	python3 -m http.server -b 127.0.0.1 -d www "$port" &>server.log 3>&- &
+	server=$!
+	wait "$waiter"
+	git rev-parse --verify origin/main
+	git remote set-url origin "http://127.0.0.1:$port/missing"
+	run -128 sh -c "$line" </dev/null
+	[[ $output != *retry* ]]
 }
 
 # bats test_tags=ci

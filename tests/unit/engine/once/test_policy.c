@@ -16,7 +16,7 @@ static const struct recorded_result failed = { .code = 1 }, ssh_failed = { .code
 				    timed_out = { .end = RECORDED_TIMED_OUT, .code = 124 };
 
 /* Return one letter for the verdict of each kind: key, step, runbook and try. */
-static const char *verdicts(struct command_options o, struct attempt a)
+static const char *verdicts(struct command_options o, struct attempt_facts a)
 {
 	static char text[ATTEMPT_OF_TRY + 2];
 	enum recorded_end end;
@@ -30,8 +30,9 @@ static const char *verdicts(struct command_options o, struct attempt a)
 static void check(struct command_options o, struct recorded_result r, const char *expected)
 {
 	o.retries = 2;
-	assert_string_equal(verdicts(o, (struct attempt){ .result = r, .retry = 1 }), expected);
-	assert_string_equal(verdicts(o, (struct attempt){ .result = r, .retry = 2 }), "LLLL");
+	assert_string_equal(verdicts(o, (struct attempt_facts){ .result = r, .retry = 1 }),
+			    expected);
+	assert_string_equal(verdicts(o, (struct attempt_facts){ .result = r, .retry = 2 }), "LLLL");
 }
 
 static enum recorded_end end_of(struct command_options o, struct recorded_result r,
@@ -39,7 +40,7 @@ static enum recorded_end end_of(struct command_options o, struct recorded_result
 {
 	enum recorded_end end;
 
-	(void)attempt_judge(&o, &(struct attempt){ .argv = argv, .result = r }, &end);
+	(void)attempt_judge(&o, &(struct attempt_facts){ .argv = argv, .result = r }, &end);
 	return end;
 }
 
@@ -107,4 +108,39 @@ static void test_policy__the_pause_doubles_up_to_a_minute(void **state)
 	assert_int_equal(attempt_pause_ms(&o, 0, 500), 500);
 	assert_int_equal(attempt_pause_ms(&o, 3, 0), 8000);
 	assert_int_equal(attempt_pause_ms(&o, 999, 0), 60'000);
+}
+
+static void test_policy__a_maximum_limits_the_pause_or_fixes_it(void **state)
+{
+	struct command_options o = { .retry_delay_ms = 5000, .retry_max_ms = 600'000 };
+
+	(void)state;
+	assert_int_equal(attempt_pause_ms(&o, 0, 7), 4993);
+	assert_int_equal(attempt_pause_ms(&o, 999, 0), 600'000);
+	o.retry_max_ms = 5000;
+	assert_int_equal(attempt_pause_ms(&o, 0, 7), 5000);
+	assert_int_equal(attempt_pause_ms(&o, 30, 7), 5000);
+	o.retry_max_ms = 200;
+	assert_int_equal(attempt_pause_ms(&o, 0, 7), 200);
+}
+
+static void test_policy__a_text_in_the_output_retries_no_success_and_no_crash(void **state)
+{
+	const char *texts[] = { "a.c", "Refused" };
+	struct command_options o = { .retries = 2, .retry_texts = { .count = 2, .items = texts } };
+	struct attempt_facts match = { .has_retry_text = true };
+
+	(void)state;
+	assert_true(command_options_match_output(&o, SPAN_LITERAL("x\0connection REFUSED")));
+	assert_false(command_options_match_output(&o, SPAN_LITERAL("abc refuse")));
+	assert_string_equal(verdicts(o, match), "LLLL");
+	match.result = killed;
+	assert_string_equal(verdicts(o, match), "UURU");
+	check(o, failed, "LLLL");
+	check(o, timed_out, "UURR");
+	o.retry_on = "124,7";
+	match.result = failed;
+	assert_string_equal(verdicts(o, match), "RRRR");
+	check(o, failed, "LLLL");
+	check(o, (struct recorded_result){ .code = 7 }, "RRRR");
 }
