@@ -77,7 +77,7 @@ complete -c once -n '__once_types each -ge 0' -s w -l wait -x -d 'maximum wait f
 complete -c once -n '__once_types each -ge 0' -s q -l quiet -d 'report only failures'
 complete -c once -n '__once_types each -ge 0' -l dry-run -d 'print the commands that this call would run, and change nothing'
 complete -c once -n '__once_types each -ge 0' -l label -d 'print the item and a tab before each line of its output'
-complete -c once -n '__once_types each -ge 0' -l output-dir -x -d 'write the standard output of each item to its own file in DIR'
+complete -c once -n '__once_types each -ge 0' -l output-dir -x -a '(__fish_complete_directories)' -d 'write the standard output of each item to its own file in DIR'
 complete -c once -n '__once_types each -ge 0' -s c -l command -x -d 'run TEXT with bash -euo pipefail; the item is $1'
 complete -c once -n '__once_types each -ge 0' -l keep-for -x -d 'lifetime of each result (default, and 0: forever)'
 complete -c once -n '__once_types each -ge 0' -l match -x -d 'text that must match the first call\'s, in addition to the command'

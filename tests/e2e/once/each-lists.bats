@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # once each: its placeholders, and the commands and lists that it refuses before anything runs.
-# shellcheck disable=SC2016,SC2154,SC1083 # commands expand their own variables; run sets others
+# shellcheck disable=SC1083,SC2016,SC2094,SC2154 # commands expand their own variables
 
 load ../../lib/common
 load ../../lib/runbook

@@ -43,3 +43,19 @@ open_keys()
 	run -122 once load -- cat <other
 	SECRET_NAME=second run -122 once backup -c "$BACKUP"
 }
+
+# The sample was written on the host "fixture".
+open_batch()
+{
+	local call=(unshare -Uru sh -c 'hostname fixture && once each -q files -- echo')
+
+	mkdir etc
+	assert_equal "$(once each -q files -- echo <<<etc)" etc
+	run -122 "${call[@]}" <<<etc
+	assert_equal "$(HOLDFAST_STORE=local:$PWD/store.db env -C / "${call[@]}" <<<etc)" etc
+}
+
+@test "old keys: an item stays bound to its directory, on its own host" {
+	unshare -Uru true || skip 'needs a user namespace'
+	for_each_sample once-batch open_batch
+}
