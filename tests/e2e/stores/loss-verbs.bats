@@ -8,11 +8,15 @@ load ../../lib/common
 load ../../lib/store
 load ../../lib/postgres
 load ../../lib/redis
+load ../../lib/redis_script
 load ../../lib/any_store
+load ../../lib/coordinator
 
 teardown()
 {
+	end_jobs
 	any_store_stop
+	postgres_stop
 }
 
 # Print OUTCOME STORES TOOL VERB ARGUMENT... The calls run in this order, after `prepare` and a loss.
@@ -59,6 +63,15 @@ goes-on paxosd   paxosctl user add alice <<<secret
 goes-on paxosd   paxosctl role add reader
 goes-on paxosd   paxosctl auth disable
 goes-on paxosd   paxosctl bench --clients 1 --count 1 put
+stops   all      tpc-coord run --id new plan
+stops   all      tpc-coord run --id stored --store "$HOLDFAST_STORE" plan
+goes-on all      tpc-coord run --id committed plan
+goes-on all      tpc-coord run --store "$HOLDFAST_STORE" plan
+stops   all      tpc-coord serve --store "$HOLDFAST_STORE" --id served
+goes-on all      tpc-coord serve --store "$HOLDFAST_STORE"
+goes-on all      tpc-coord resolve --store "$HOLDFAST_STORE" --reason checked crashed abort
+goes-on all      tpc-coord recover --store "$HOLDFAST_STORE"
+goes-on all      tpc-coord forget --store "$HOLDFAST_STORE" --participant "$participant"
 goes-on all      paxosctl accept-loss
 END
 }
@@ -71,32 +84,70 @@ other_verbs()
 	printf 'dlock %s\n' who list check
 	printf 'paxosctl %s\n' get watch health schema status member move-leader snapshot restore \
 		verify dump check-history
+	printf 'tpc-coord %s\n' list outcome orphans
 }
 
 @test "loss: every verb that uses a store is listed" {
 	for tool in "$HOLDFAST_BIN"/*; do
 		"$tool" --dump-options | awk -F '\t' '$1 == "tool" { tool = $2 }
-			$1 == "option" && $3 == "store" && tool != "tpc-coord" { print tool, $2 }'
+			$1 == "option" && $3 == "store" { print tool, $2 }'
 	done | sort -u >verbs
 	grep -x 'dcount next' verbs
 	{ calls | awk '{ print $3, $4 }' && other_verbs; } | sort -u >listed
 	assert_equal "$(comm -23 verbs listed)" ''
 }
 
+# prepare KIND: start a store, and write the records that the calls need.
 prepare()
 {
+	postgres_start max_prepared_transactions=4
+	postgres_psql "$STORE" -c 'CREATE TABLE payments (amount integer)'
+	participant=pg:$STORE
+	export HOLDFAST_STORE=$STORE
+	[ "$1" = postgres ] || any_store_start "$1"
+
 	once --store-timeout 60s finished -- true
 	run -1 once --store-timeout 60s failed -- once step only -- false
 	dcount next -t 60s --id order invoice
 	run -1 dlock --store-timeout 60s --slots 1 --stop-on-failure halted -- false
 	paxosctl decide --store-timeout 60s decided first
+
+	allow_participants "$participant"
+	printf '%s\n\tINSERT INTO payments VALUES (1)\n' "a $participant" "b $participant" >plan
+	tpc-coord run --log log --id committed plan
+	compile_preload die_at
+	DIE_BEFORE='PREPARE TRANS' LD_PRELOAD=$PWD/die_at.so \
+		run -137 tpc-coord run --log log --store "$HOLDFAST_STORE" --id crashed plan
+}
+
+# serve_transaction --store URL OPTION...: let a server begin a transaction with these options.
+serve_transaction()
+{
+	local name code=0
+
+	start_serve --log served "${@:1:2}"
+	name=$(tpc-coord begin --log served "${@:3}" plan) &&
+		tpc-coord commit --log served "$name" || code=$?
+	stop_serve
+	return "$code"
+}
+
+# call TOOL VERB ARGUMENTS
+call()
+{
+	case "$1 $2" in
+	'tpc-coord serve') eval "serve_transaction $3" ;;
+	'tpc-coord run' | 'tpc-coord recover') eval "$1 $2 --log log $3" ;;
+	tpc-coord*) eval "$1 $2 $3" ;;
+	*) eval "$1 $2 --store-timeout 60s $3" ;;
+	esac
 }
 
 # check_call OUTCOME TOOL VERB ARGUMENTS
 check_call()
 {
 	echo "$*"
-	run bash -c "$2 $3 --store-timeout 60s $4" </dev/null
+	run call "${@:2}" </dev/null
 	echo "$output"
 	if [ "$1" = stops ]; then
 		assert_status 69
@@ -123,8 +174,7 @@ follows_rule()
 
 # bats test_tags=slow,ci
 @test "loss: each verb stops or goes on after a restore of paxosd" {
-	any_store_start paxosd
-	prepare
+	prepare paxosd
 	paxosctl snapshot -t 60s backup
 	stop_store "$store_pid"
 	paxosctl restore backup restored
@@ -136,8 +186,7 @@ follows_rule()
 
 # bats test_tags=slow,ci
 @test "loss: each verb stops or goes on after a restore of PostgreSQL" {
-	any_store_start postgres
-	prepare
+	prepare postgres
 	"$POSTGRES_BIN/pg_dump" -d "$STORE" -n holdfast >dump
 	postgres_reset
 	postgres_psql "$STORE" -f dump
@@ -147,13 +196,9 @@ follows_rule()
 }
 
 # bats test_tags=slow,ci
-@test "loss: each verb stops or goes on after a promotion of Redis" {
-	any_store_start redis
-	prepare
-	redis_add_replica replica
-	redis_cli replica replicaof no one
-	HOLDFAST_STORE=$(redis_url replica)
-	dcount get -t 60s invoice
-	redis_cli replica hset '{holdfast}:head' recovery_end_ms 0
+@test "loss: each verb stops or goes on after Redis has lost a write" {
+	prepare redis
+	SEEN=8000000000000000 assert_reply 'ok * lost *' renew 1
+	redis_cli primary hset '{holdfast}:head' recovery_end_ms 0
 	follows_rule database
 }
