@@ -166,6 +166,22 @@ load ../../lib/batch
 	items_are a:crashed b:crashed
 }
 
+@test "each: one process does all flushes, and is replaced if it is killed" {
+	local flusher
+
+	touch b.hold c.hold
+	start_each 'a b c'
+	await_held b
+	flusher=$(pgrep -P "$run_pid" lease-shelter)
+	rm b.hold
+	await_held c
+	assert_equal "$(pgrep -P "$run_pid" lease-shelter | tee pid)" "$flusher"
+	kill -KILL "$flusher"
+	wait_until 60 has_exited pid
+	rm c.hold
+	assert_job_status "$run_pid" 0
+}
+
 @test "each: SIGTERM ends the wait for a flush, and the item is not done" {
 	compile_preload hung_sync
 	touch hung

@@ -58,6 +58,7 @@ struct batch_loop {
 	struct job_pool pool;
 	struct item_job *jobs;
 	struct pollfd *events;
+	struct flusher flusher;
 	struct flush flush;
 	struct rollout rollout;
 	int signals; /* a signalfd */
@@ -299,7 +300,7 @@ static void start_flush(struct batch_loop *l)
 {
 	if (count_jobs(l, JOB_FLUSHING) == 0 && count_jobs(l, JOB_EXITED) > 0 &&
 	    !awaits_short_commands(l)) {
-		flush_start(&l->flush, &l->pool.baseline, "--no-sync");
+		flusher_start(&l->flusher, &l->flush, &l->pool.baseline, "--no-sync");
 		for (size_t i = 0; i < l->batch->job_count; i++)
 			if (l->jobs[i].state == JOB_EXITED)
 				l->jobs[i].state = JOB_FLUSHING;
@@ -481,6 +482,7 @@ static void run_jobs(struct batch_loop *l)
 		item_place_dismiss(&l->jobs[i].place);
 	for (size_t i = 0; i < job_count; i++)
 		job_release(&l->jobs[i]);
+	flusher_close(&l->flusher);
 	rollout_release(&l->rollout);
 	mem_free(l->jobs);
 	mem_free(l->events);
