@@ -50,7 +50,11 @@ launch()
 		read -r name expected message <<<"$row"
 		launch "$name"
 		choose "$name"
-		run_tool timeout 60 "${daemon[@]}"
+		if [ "$name" = hbmon ]; then # it first waits for a minute
+			run_tool with_clock instant_sleep "${daemon[@]}"
+		else
+			run_tool timeout 60 "${daemon[@]}"
+		fi
 		assert_status "$expected"
 		assert_stderr_has "$message"
 		kill -KILL "$pid"

@@ -81,7 +81,7 @@ shows()
 	kill -HUP "${pid[1]}"
 	wait_until 60 grep -w reloaded log1
 	# A monitor that is refused the directory does not change the name.
-	run ! hbmon watch --name other --state state1 -l "${address[2]}"
+	run ! with_clock instant_sleep hbmon watch --name other --state state1 -l "${address[2]}"
 	assert_output_has 'in use by another monitor'
 	stop 1
 	(exec_as third hbmon test-alert --no-monitor --config hbmon.conf)

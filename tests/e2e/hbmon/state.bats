@@ -88,6 +88,29 @@ default_states()
 	grep 'a restart will forget all failures: --listen has no fixed port' log
 }
 
+# bats test_tags=slow,ci
+@test "state: a monitor waits for a predecessor that still runs a hook, and then refuses" {
+	local options=(--listen "$monitor" --config hbmon.conf) old
+
+	add_job backup
+	mkfifo release
+	watch --config hbmon.conf --hook-timeout 1h \
+		--hook '[ "$HBMON_STATE" != down ] || { touch started; cat release; }'
+	old=$watcher
+	fail_job
+	wait_until 60 test -e started
+	kill "$old"
+	run -75 with_clock instant_sleep hbmon watch "${options[@]}"
+	assert_output_has 'in use by another monitor'
+	hbmon watch "${options[@]}" >events2 2>log2 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 grep 'waiting up to 1m for another monitor' log2
+	: >release
+	wait "$old"
+	wait_until 60 grep -w ready log2
+	shows backup down
+}
+
 # check_after_restart pass|fail: restart the monitor, and wait for its first check of a probe.
 check_after_restart()
 {
@@ -144,6 +167,6 @@ check_after_restart()
 	send web
 	wait_until 60 grep -qs web state/events
 	wait_until 60 test -s state/shared/events
-	run ! hbmon watch --listen 127.0.0.1:0 --control socket --state state
+	run -75 with_clock instant_sleep hbmon watch --listen 127.0.0.1:0 --control socket --state state
 	assert_output_has 'in use by another monitor'
 }

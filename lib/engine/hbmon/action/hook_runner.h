@@ -63,4 +63,7 @@ const char *hook_runner_last_failure(const struct hook_runner *h, struct event_c
 /* Write the length of the queue, and the results and durations of attempts. */
 void hook_runner_write_metrics(const struct hook_runner *h, struct metrics_writer *w);
 
+/* Return the time limit of one attempt to run the hook. */
+uint64_t hook_runner_timeout_ms(const struct hook_runner_config *c);
+
 #endif
