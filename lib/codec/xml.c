@@ -9,13 +9,15 @@
 
 void xml_add_text(struct buf *b, struct span text)
 {
-	bool is_utf8 = utf8_is_valid(text);
+	size_t valid_end = 0; /* of the last valid character that has begun */
 
 	for (size_t i = 0; i < text.len; i++) {
 		unsigned char c = (unsigned char)text.data[i];
-		bool is_control = c < 0x20 || c == 0x7f;
-		bool is_invalid = c > 0x7f && !is_utf8;
+		bool is_control = c < 0x20 || c == 0x7f, is_invalid;
 
+		if (c > 0x7f && i >= valid_end)
+			valid_end = i + utf8_length(span_from(text, i));
+		is_invalid = c > 0x7f && i >= valid_end;
 		switch (c) {
 		case '&':
 			buf_add_str(b, "&amp;");

@@ -11,7 +11,7 @@
 
 /*
  * Append escaped text. ASCII control characters, including tabs and newlines, become question
- * marks. If the text is not valid UTF-8, so does every byte above 0x7f.
+ * marks. So does each byte that is not part of a valid UTF-8 character.
  */
 void xml_add_text(struct buf *b, struct span text);
 

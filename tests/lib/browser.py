@@ -8,6 +8,7 @@ Both arguments are named pipes. Each request is one of the following, and its re
     open URL          load a page
     eval EXPRESSION   evaluate JavaScript in the page
     no-script         disable the scripts of the pages that are loaded later
+    size WIDTH HEIGHT show the pages as a phone with such a screen does
     screenshot FILE   save a PNG file
 """
 import base64
@@ -19,8 +20,8 @@ import sys
 
 FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-sync",
          "--disable-background-networking", "--disable-component-update", "--no-proxy-server",
-         "--host-resolver-rules=MAP * ~NOTFOUND , EXCLUDE 127.0.0.1", "--window-size=1200,900",
-         "--enable-logging=stderr", "--remote-debugging-pipe"]
+         "--host-resolver-rules=MAP * ~NOTFOUND , EXCLUDE 127.0.0.1 , EXCLUDE 192.0.2.1",
+         "--window-size=1200,900", "--enable-logging=stderr", "--remote-debugging-pipe"]
 
 
 class Browser:
@@ -66,6 +67,10 @@ class Browser:
                 pass
         elif verb == "no-script":
             self.call("Emulation.setScriptExecutionDisabled", value=True)
+        elif verb == "size":
+            width, height = map(int, argument.split())
+            self.call("Emulation.setDeviceMetricsOverride", width=width, height=height,
+                      deviceScaleFactor=2, mobile=True)
         elif verb == "screenshot":
             with open(argument, "wb") as file:
                 file.write(base64.b64decode(self.call("Page.captureScreenshot")["data"]))

@@ -79,7 +79,8 @@ struct alert_summary {
 	/* The other alert_routing.labels that it has had since this monitor started. */
 	const struct span *former_labels;
 	size_t former_count;
-	uint64_t started_ms, ended_ms; /* Unix time; ended_ms is 0 while it is open */
+	/* Unix time. ended_ms is 0 while it is open, and omits a delay by flap suppression. */
+	uint64_t started_ms, ended_ms;
 	bool is_retired; /* it ended because the subject is no longer monitored */
 	bool is_acknowledged;
 };
@@ -165,9 +166,11 @@ enum alert_health {
 
 /* The current state of one subject with respect to one kind of incident. */
 struct alert_observation {
-	struct alert_failure failure; /* only kind and subject are used unless it is failing */
+	/* Unless it is failing, only kind and subject are used, and the details of an update. */
+	struct alert_failure failure;
 	enum alert_health health;
 	uint64_t since_ms; /* Unix time at which the failure began; see also is_restored */
+	uint64_t up_since_ms; /* Unix time at which a healthy subject recovered; 0 if unknown */
 	uint64_t delay_ms; /* the failure counts only if it lasts this much longer */
 	bool is_retired; /* it is healthy only because it is no longer monitored */
 	bool is_restored; /* it was made at since_ms, and says nothing about later failures */

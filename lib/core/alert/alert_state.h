@@ -47,6 +47,7 @@ struct alert_subject {
 	struct alert_incident *incidents;
 	struct alert_observed_failure *observed; /* may be NULL */
 	uint64_t failing_until_ms; /* when is_failing was last true, if it is false now */
+	uint64_t up_since_ms; /* in the last observation */
 	enum alert_kind kind;
 	enum alert_health health;
 	bool needs_review, is_acknowledged, is_paused, is_recovering;

@@ -7,29 +7,7 @@ bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/hbmon
 load ../../lib/tls
-
-# inside COMMAND...: run a command in the monitor's network namespace.
-inside()
-{
-	nsenter -t "$watcher" -n "$@"
-}
-
-# start_isolated LINE...: start a monitor in a network namespace that has the address 192.0.2.1.
-start_isolated()
-{
-	unshare -n true 2>/dev/null || skip_denied namespaces
-	printf '%s\n' "$@" >hbmon.conf
-	add_job backup
-	mkfifo ready
-	unshare -n sh -c 'ip link set lo up && ip address add 192.0.2.1 dev lo && exec "$@"' sh \
-		hbmon watch --config hbmon.conf --listen "$monitor" --http '*:9788' --state state \
-		--ready-fd 9 9>ready >events 2>log 3>&- 4>&- &
-	watcher=$!
-	pids+=("$watcher")
-	read -r _ <ready
-	run -3 inside hbmon run -n backup --to "$monitor" --spool . -- sh -c 'echo s3cret; exit 3'
-	wait_until 60 has backup down exit:3
-}
+load page
 
 # count_output URL [CURL-OPTION...]: print how many of the four views have the job's output.
 count_output()

@@ -7,14 +7,16 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/hbmon
+load ../../lib/tls
 load journal
 load page
 
+# start_browser [WRAPPER...]
 start_browser()
 {
 	needs_program chromium
 	mkfifo requests replies
-	python3 "$HOLDFAST_SOURCE/tests/lib/browser.py" requests replies \
+	"$@" python3 "$HOLDFAST_SOURCE/tests/lib/browser.py" requests replies \
 		>browser.out 2>browser.log 3>&- 4>&- &
 	pids+=("$!")
 	wait_until 120 grep -qE '^ready|has exited' browser.out browser.log
@@ -135,15 +137,19 @@ looks()
 	add_job monthly 720h
 	echo 7 >status
 	serve
-	wait_until 60 shows '' '14 subjects are down'
+	wait_until 60 shows '' '<b>1</b> down.*<b>13</b> down (warning)'
 	start_browser
 	browser open "$page/"
-	reads h1 '14 subjects are down: zoo, web-1, web-2 and 11 more'
-	reads '#problems li' 'zoo*exit status 7*'
+	reads h1 'Probe zoo is down'
+	reads '#problems li' 'zoo*critical*exit status 7*'
+	assert_equal "$(browser eval 'new Set([...document.querySelectorAll("#problems li > svg")]
+		.map(icon => getComputedStyle(icon).color)).size')" 2
 	assert_equal "$(element '#problems li' 'getBoundingClientRect().bottom < innerHeight')" true
 	echo 8 >status
 	wait_until 120 reads '#problems li' 'zoo*exit status 8*'
 	screenshot critical
+	browser size 360 640
+	screenshot phone-critical
 }
 
 @test "hbmon: 30 days of history are in the reader's time, across a change of daylight saving" {
@@ -169,4 +175,94 @@ looks()
 	reads 'header time' '2026-11-10 13:0* GMT+1'
 	[[ $(browser eval "$tips") == *' 2026-10-20 14:0'*' GMT+2,'*' 2026-10-30 13:0'*' GMT+1' ]]
 	reads 'li .percent' '98.33%'
+}
+
+# fits_first_screen SELECTOR: succeed if an element is visible without scrolling.
+fits_first_screen()
+{
+	assert_equal "$(element "$1" 'getBoundingClientRect().bottom < innerHeight')" true
+	assert_equal "$(browser eval 'document.documentElement.scrollWidth <= innerWidth')" true
+}
+
+@test "hbmon: on a phone, a job's error is on the first screen, also after a restart" {
+	add_job backup
+	mkdir state
+	serve --state state --flap-half-life 0
+	for night in {1..8}; do
+		run_job backup "night $night: fine" 0
+		run_job backup "night $night: /srv: no space left on device" 2
+	done
+	start_browser
+	browser size 360 640
+	browser open "$page/?job=backup"
+	reads pre 'night 8: /srv: no space left on device*'
+	fits_first_screen pre
+	screenshot phone-job
+	kill "$watcher"
+	wait "$watcher"
+	serve --state state --flap-half-life 0
+	run_job backup 'night 9: fine' 0
+	wait_until 120 reads h1 'Job backup is up'
+	[[ $(element '#runs' textContent) == *'night 9: fine'*'night 8: /srv'*'night 2: fine'* ]]
+}
+
+@test "hbmon: over TLS, the page shows the output of jobs to a browser with a certificate" {
+	needs_program certutil pk12util
+	make_ca ca
+	make_certificate ca mon mon IP:192.0.2.1
+	make_certificate ca anna anna
+	openssl pkcs12 -export -in anna.pem -inkey anna.key -passout pass: -out anna.p12
+	mkdir -p .pki/nssdb profile/Default
+	certutil -d sql:.pki/nssdb -N --empty-password
+	certutil -d sql:.pki/nssdb -A -n ca -t C,, -i ca.pem
+	pk12util -d sql:.pki/nssdb -W '' -i anna.p12
+	# This stands for the reader's choice of a certificate.
+	jq -n '.profile.content_settings.exceptions.auto_select_certificate =
+		{"https://192.0.2.1:9788,*": {setting: {filters: [{}]}}}' >profile/Default/Preferences
+	mkdir state
+	start_isolated 'tls-ca = ca.pem' 'tls-cert = mon.pem' 'tls-key = mon.key' \
+		'allow-plaintext = yes'
+	HOME=$PWD start_browser nsenter -t "$watcher" -n
+	browser open 'http://192.0.2.1:9788/?job=backup'
+	reads main '*Job backup has failed*The output of jobs is hidden*'
+	[[ $(element html outerHTML) != *s3cret* ]]
+	browser open 'https://192.0.2.1:9788/?job=backup'
+	reads pre 's3cret*'
+	inside hbmon run -n backup --to "$monitor" --spool . -- true
+	wait_until 120 reads h1 'Job backup is up'
+}
+
+@test "hbmon: behind nginx, the page works under a path prefix, and hides the output of jobs" {
+	local prefix=http://192.0.2.1:8080/ops/status/
+
+	needs_program nginx
+	mkdir state
+	start_isolated
+	cat >nginx.conf <<-END
+		user root; daemon off; pid nginx.pid; events {}
+		http {
+			access_log off; client_body_temp_path tmp; proxy_temp_path tmp;
+			fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;
+			server {
+				listen 8080;
+				location /ops/status/ { proxy_pass http://192.0.2.1:9788/; }
+			}
+		}
+	END
+	nsenter -t "$watcher" -n nginx -p "$PWD" -c nginx.conf -e nginx.log 3>&- 4>&- &
+	pids+=("$!")
+	inside hbmon wait "$prefix"
+	start_browser nsenter -t "$watcher" -n
+	browser open "$prefix"
+	for link in $(browser eval '[...new Set([...document.links].map(a => a.href))].join(" ")'); do
+		[[ $link == "$prefix"* ]]
+		inside curl -sSf -o linked "$link"
+		run -1 grep s3cret linked
+	done
+	browser open "$(element a.name href)"
+	reads main '*Job backup has failed*Latest runs*The output of jobs is hidden*'
+	inside hbmon run -n backup --to "$monitor" --spool . -- echo s3cret
+	wait_until 120 reads h1 'Job backup is up'
+	[[ $(element html outerHTML) != *s3cret* ]]
+	run -1 grep -iE 'Content.Security.Policy|Uncaught' browser.log
 }

@@ -44,7 +44,7 @@ agree()
 	assert_equal "$(view '.level + " " + .subjects[0].health')" "$3 $1"
 	curl -sf -o page.html "http://$page/"
 	grep -q "id=verdict class='card ${3^^}'" page.html
-	grep -q "<li class='row $1'>.*class=bar" page.html
+	grep -q "<li class='row $1[ '].*class=bar" page.html
 	curl -sf -o metrics "http://$page/metrics"
 	grep '^hbmon_health{type="sender",name="web",group="shop",zone="east",' metrics |
 		grep -q "health=\"$1\""
@@ -249,7 +249,7 @@ report_has()
 	grep -qF "group=%27%22%3E%3Ch1%3E\">'\"&gt;&lt;h1&gt;</a>" dom
 	grep -qF '<pre>&lt;/pre&gt;&lt;img src=x onerror=alert(1)&gt;' dom
 	grep -q 'last run .*exit status 3.*next due' dom
-	grep -q 'class="row down".*backup.*with status 3; at fault: the process' dom
+	grep -q 'class="row down critical".*backup.*with status 3; at fault: the process' dom
 	grep -q 'id="incidents".*backup.*open for' dom
 	assert_equal "$(grep -oi '<script' dom | wc -l)" 1 # the page's own
 	run -1 grep -iE '<img|url\(|@import|href="(https?:)?//' dom

@@ -12,6 +12,7 @@
 
 #include "base/assert.h"
 #include "codec/wire.h"
+#include "engine/hbmon/notify/wording.h"
 
 #include "base/banned.h"
 
@@ -46,11 +47,9 @@ static const char *read_text(struct wire *w, const char *absent)
 struct span incident_details_encode(const struct incident *i, char room[static ALERT_DETAILS_BYTES])
 {
 	struct wire_writer w = wire_writer(room, ALERT_DETAILS_BYTES);
-	struct span output = i->output;
+	struct span output = wording_tail(i->output, OUTPUT_BYTES);
 	int r;
 
-	if (output.len > OUTPUT_BYTES)
-		output = span_from(output, output.len - OUTPUT_BYTES);
 	wire_put_u8(&w, i->type);
 	wire_put_u8(&w, (uint8_t)i->severity);
 	put_text(&w, i->name, HEARTBEAT_NAME_BYTES);

@@ -154,6 +154,7 @@ struct alert_observation subject_health_observe(const struct subject *s, const s
 		.is_paused = e->condition == SUPPRESSION_CONDITION_MAINTENANCE
 	};
 	bool is_down = kind == ALERT_DOWN && e->state == PEER_DOWN;
+	bool is_hidden_report;
 
 	/*
 	 * is_recovering means that the subject is up again, and only flap suppression delays the
@@ -168,7 +169,14 @@ struct alert_observation subject_health_observe(const struct subject *s, const s
 		observation.is_paused && (observation.health == ALERT_FAILING || is_down);
 	if (observation.is_masked)
 		observation.health = ALERT_UNDECIDED;
-	if (observation.health == ALERT_FAILING)
+	if (kind == ALERT_DOWN && e->state == PEER_UP)
+		observation.up_since_ms = e->since_ms;
+	/* A further failure that flap suppression hides still belongs to an open incident. */
+	is_hidden_report = is_down && !observation.is_masked && e->has_hidden_failure &&
+			   e->cause.kind == e->reason.kind && e->type != SUBJECT_PROBE;
+	if (is_hidden_report)
+		observation.is_update = true;
+	if (observation.health == ALERT_FAILING || is_hidden_report)
 		describe_failure(s, e, &observation.failure, room->details);
 	return observation;
 }

@@ -12,8 +12,6 @@
  */
 #include "engine/hbmon/job/job_publisher.h"
 
-#include <string.h>
-
 #include "base/array.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -27,8 +25,7 @@
 
 enum {
 	RECENT_MS = 1000, /* a failure, or a response of the canary, is recent for this long */
-	RECHECK_MS = 1000, /* between updates while the canary fails */
-	ESCAPED_BYTES = 4 * JOB_RECORD_OUTPUT_BYTES /* each byte may become \xNN */
+	RECHECK_MS = 1000 /* between updates while the canary fails */
 };
 
 struct job_publisher {
@@ -40,53 +37,31 @@ struct job_publisher {
 	uint64_t excused_until_ms; /* end of the extra time after an outage; 0 if it is unused */
 	uint64_t held_run, reported_run; /* IDs of that failure, and of the last direct report */
 	uint64_t missed_ms; /* as in struct job_state, at the last update */
-	/* The output of recent runs, newest first. A record has only that of its last run. */
-	struct {
-		uint64_t run;
-		char *text;
-	} outputs[JOB_RUNS_KEPT];
 	bool is_restored_down; /* see awaits_success */
 };
 
 /* --- Output. */
 
-/* The output is escaped here, because logs, pipes and hooks all carry it to terminals. */
 static struct span escaped_output(const struct job_publisher *p, uint64_t run,
-				  char text[static ESCAPED_BYTES])
+				  char text[static JOB_OUTPUTS_ESCAPED_BYTES])
 {
-	struct span output = job_store_output(p->config.shared, span_str(p->config.name), run);
-	size_t size = printable_copy(text, ESCAPED_BYTES, &output, true);
-
-	return span_of(text, size);
+	return job_outputs_escape(job_store_output(p->config.shared, span_str(p->config.name), run),
+				  text);
 }
 
-struct span job_publisher_output(const struct job_publisher *p, uint64_t run)
+static void keep_output(const struct job_publisher *p, const struct job_run *run)
 {
-	for (size_t i = 0; i < JOB_RUNS_KEPT; i++)
-		if (p->outputs[i].run == run && p->outputs[i].text != NULL)
-			return span_str(p->outputs[i].text);
-	return span_str("");
-}
+	const struct span name = span_str(p->config.name);
+	char text[JOB_OUTPUTS_ESCAPED_BYTES];
 
-static void keep_output(struct job_publisher *p, const struct job_run *run)
-{
-	char text[ESCAPED_BYTES];
-	struct span output;
-
-	if (run == NULL || job_publisher_output(p, run->id).len > 0)
-		return;
-	output = escaped_output(p, run->id, text);
-	if (output.len == 0)
-		return;
-	mem_free(p->outputs[JOB_RUNS_KEPT - 1].text);
-	memmove(p->outputs + 1, p->outputs, sizeof(p->outputs) - sizeof(p->outputs[0]));
-	p->outputs[0].run = run->id;
-	p->outputs[0].text = mem_copy(output.data, output.len);
+	if (run != NULL && job_outputs_find(p->config.outputs, name, run->id).len == 0)
+		job_outputs_add(p->config.outputs, name, run->id, escaped_output(p, run->id, text));
 }
 
 /* Write to text a printable explanation of a result that has no output, such as a missed run. */
 static struct span escaped_explanation(const struct job_publisher *p, const struct job_view *v,
-				       const struct job_result *r, char text[static ESCAPED_BYTES])
+				       const struct job_result *r,
+				       char text[static JOB_OUTPUTS_ESCAPED_BYTES])
 {
 	struct job_explanation x = {
 		.result = r,
@@ -102,7 +77,7 @@ static struct span escaped_explanation(const struct job_publisher *p, const stru
 
 	job_explanation_write(&x, &line);
 	rest = buf_span(&line);
-	size = printable_copy(text, ESCAPED_BYTES, &rest, keeps_lines);
+	size = printable_copy(text, JOB_OUTPUTS_ESCAPED_BYTES, &rest, keeps_lines);
 	buf_release(&line);
 	return span_of(text, size);
 }
@@ -163,7 +138,7 @@ static void post(const struct job_publisher *p, const struct job_result *r, stru
 static void show(const struct job_publisher *p, const struct job_view *v,
 		 const struct job_result *r)
 {
-	char output[ESCAPED_BYTES];
+	char output[JOB_OUTPUTS_ESCAPED_BYTES];
 
 	if (is_shown(find_subject(p), r))
 		return;
@@ -178,10 +153,10 @@ void job_publisher_show_tolerated(const struct job_publisher *p, const struct jo
 {
 	const struct subject *s = find_subject(p);
 	struct job_result r = { PEER_UP, PEER_EXIT, run->status, run->id };
-	char text[ESCAPED_BYTES];
+	char text[JOB_OUTPUTS_ESCAPED_BYTES];
 
 	if (s != NULL && s->state == PEER_UP && !is_shown(s, &r))
-		post(p, &r, span_of(text, printable_copy(text, ESCAPED_BYTES, &output, true)));
+		post(p, &r, job_outputs_escape(output, text));
 }
 
 /* --- Deciding what to show. */
@@ -421,16 +396,14 @@ void job_publisher_update_undeclared(const struct job_publisher *p, bool is_sett
 	const struct job_result failure = { PEER_DOWN, PEER_EXIT, job.run.status, job.run.id };
 	const struct job_result success = { PEER_UP, PEER_HEARD, 0, job.run.id };
 	struct subject *s = find_subject(p);
-	struct span output = job.output;
-	char text[ESCAPED_BYTES];
+	char text[JOB_OUTPUTS_ESCAPED_BYTES];
 
 	/* Until the view has settled, only a run that was reported here is known to be new. */
 	if (!is_settled && (job.run.id == 0 || job.run.id != p->reported_run))
 		return;
 	if (job.run.status != 0) {
 		if (!is_shown(s, &failure))
-			post(p, &failure,
-			     span_of(text, printable_copy(text, ESCAPED_BYTES, &output, true)));
+			post(p, &failure, job_outputs_escape(job.output, text));
 		return;
 	}
 	if (s == NULL)
@@ -479,9 +452,5 @@ void job_publisher_restore(struct job_publisher *p, enum peer_state state)
 
 void job_publisher_free(struct job_publisher *p)
 {
-	if (p == NULL)
-		return;
-	for (size_t i = 0; i < JOB_RUNS_KEPT; i++)
-		mem_free(p->outputs[i].text);
 	mem_free(p);
 }

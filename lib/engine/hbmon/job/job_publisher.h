@@ -15,6 +15,7 @@
 #include "core/detect/job_record.h"
 #include "engine/hbmon/cluster/shared_state.h"
 #include "engine/hbmon/event/subject_table.h"
+#include "engine/hbmon/job/job_outputs.h"
 #include "engine/hbmon/probe/probe.h"
 
 enum {
@@ -28,6 +29,7 @@ struct job_publisher_config {
 	const char *name; /* of the job */
 	struct subject_table *subjects;
 	const struct shared_state *shared; /* for the output and the host of a run */
+	struct job_outputs *outputs; /* receives the output of each run that has ended */
 	struct probe_runner *runner; /* for its canary */
 };
 
@@ -85,11 +87,5 @@ void job_publisher_await_reports(struct job_publisher *p);
  */
 void job_publisher_show_tolerated(const struct job_publisher *p, const struct job_run *run,
 				  struct span output);
-
-/*
- * Return the escaped output of a recent run, or an empty span. It is valid until the next
- * job_publisher_update.
- */
-struct span job_publisher_output(const struct job_publisher *p, uint64_t run);
 
 #endif

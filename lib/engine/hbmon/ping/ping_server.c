@@ -20,6 +20,7 @@
 #include "net/tls/tls_credentials.h"
 #include "os/log.h"
 #include "engine/hbmon/key_files.h"
+#include "engine/hbmon/notify/wording.h"
 
 #include "base/banned.h"
 
@@ -135,8 +136,7 @@ static void log_message(const struct ping_server *s, const char *name, struct sp
 
 	if (span_ends(body, SPAN_LITERAL("\n")))
 		body.len--;
-	if (body.len > LOG_TEXT_BYTES)
-		body = span_from(body, body.len - LOG_TEXT_BYTES);
+	body = wording_tail(body, LOG_TEXT_BYTES);
 	text[printable_copy(text, sizeof(text) - 1, &body, true)] = '\0';
 	DAEMON_LOG(s->config.log, INFO, "ping", "job message", "job", name, "message", text);
 }
@@ -322,7 +322,8 @@ static int listen_on(struct ping_server *s, const char *address, struct err *err
 					      .origin_arg = audit,
 					      .accepts_any_host = true,
 					      .connections_max = connections_max,
-					      .body_tail_bytes = HEARTBEAT_OUTPUT_BYTES,
+					      /* One byte more shows that the body was cut. */
+					      .body_tail_bytes = HEARTBEAT_OUTPUT_BYTES + 1,
 					      .idle_ms = IDLE_MS });
 	http_server_set_tls(s->http, s->access.tls, s->access.allows_plaintext);
 	r = address_resolve(span_str(address), &list, err);

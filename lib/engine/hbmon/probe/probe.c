@@ -18,6 +18,7 @@
 #include "base/num.h"
 #include "collections/list.h"
 #include "engine/hbmon/action/command_check.h"
+#include "engine/hbmon/notify/wording.h"
 #include "engine/hbmon/probe/probe_chain.h"
 #include "os/clock.h"
 #include "os/trust.h"
@@ -419,7 +420,7 @@ static void on_command_end(void *arg, const struct child_result *end)
 	}
 	first_line.len = span_find(first_line, '\n');
 	first_line.len = span_find(first_line, '|'); /* omit Nagios performance data */
-	first_line = span_trim(first_line);
+	first_line = wording_head(span_trim(first_line), sizeof(result.detail.text) - 1);
 	if (end->is_late) {
 		result.cause.kind = CAUSE_NO_RESPONSE;
 		(void)err_set(&result.detail, 0, "no response within %s",

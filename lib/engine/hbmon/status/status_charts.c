@@ -86,8 +86,8 @@ static void add_run(const struct status_view *v, const struct job_run_details *d
 void status_charts_add_runs(const struct status_view *v, const struct job_details *d,
 			    struct buf *out)
 {
-	/* After a missed run, the output of the latest one does not explain the job's state. */
-	bool opens_latest = !status_reason_is_unfinished_run(v->entries);
+	/* What explains a failure or a missed run is at the top of the page instead. */
+	bool opens_latest = !status_reason_is_unfinished_run(v->entries) && d->last_status <= 0;
 	uint64_t longest_ms = 1;
 
 	for (size_t i = 0; i < d->run_count; i++)

@@ -9,6 +9,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/limit.h"
 #include "base/num.h"
@@ -51,7 +52,53 @@ static bool is_in_problem_list(const struct page *p, const struct status_entry *
 
 static const char *label_of(enum health health)
 {
+	if (health == HEALTH_LEFT)
+		return "stopped";
 	return health == HEALTH_UNKNOWN ? "no data" : health_names[health];
+}
+
+/* Return the word for the health of a subject. */
+static const char *entry_label(const struct status_entry *entry)
+{
+	/* Flapping makes a subject degraded while it is up, and is then the better label. */
+	if (entry->health == HEALTH_DEGRADED && entry->is_flapping)
+		return "flapping";
+	/* The quorum has the name of its monitor, which is not down. */
+	if (entry->type == SUBJECT_QUORUM && entry->health == HEALTH_DOWN)
+		return "without a quorum";
+	return label_of(status_view_is_stopped(entry) ? HEALTH_LEFT : entry->health);
+}
+
+/* Return the further CSS class, with a leading space, that sets the two kinds of failure apart. */
+static const char *severity_class(enum urgency urgency)
+{
+	if (urgency == URGENCY_CRITICAL)
+		return " critical";
+	return urgency == URGENCY_WARNING ? " warning" : "";
+}
+
+/* One term of a summary, such as "3 up". */
+struct tally {
+	size_t count;
+	enum health health;
+	const char *label, *severity_class;
+};
+
+static constexpr size_t TALLIES = HEALTH_COUNT + 1;
+
+/* Divide totals into terms, which set warnings and stopped senders apart. Some counts may be 0. */
+static void divide_totals(const struct status_totals *t, struct tally out[static TALLIES])
+{
+	static_assert(HEALTH_DOWN == 0, "the warnings follow the first term");
+
+	out[0] = (struct tally){ t->counts[HEALTH_DOWN] - t->warning_count, HEALTH_DOWN, "down",
+				 "" };
+	out[1] = (struct tally){ t->warning_count, HEALTH_DOWN, "down (warning)", " warning" };
+	for (int i = HEALTH_DOWN + 1; i < HEALTH_COUNT; i++)
+		out[1 + i] = (struct tally){ t->counts[i], (enum health)i, label_of((enum health)i),
+					     "" };
+	out[1 + HEALTH_UNKNOWN].count -= t->stopped_count;
+	out[1 + HEALTH_LEFT].count += t->stopped_count;
 }
 
 /* --- Links. */
@@ -151,7 +198,6 @@ static void add_state(const struct page *p, const struct status_entry *entry,
 {
 	const struct event event = status_entry_event(entry);
 	bool is_degraded = entry->health == HEALTH_DEGRADED;
-	/* Flapping makes a subject degraded while it is up, and is then the better label. */
 	bool is_labeled_flapping = is_degraded && entry->is_flapping;
 	struct buf *out = p->out;
 
@@ -160,8 +206,7 @@ static void add_state(const struct page *p, const struct status_entry *entry,
 		buf_add_str(out, "no failed deliveries"); /* it may never have been used */
 		return;
 	}
-	buf_addf(out, "<span class=health>%s</span>",
-		 is_labeled_flapping ? "flapping" : label_of(entry->health));
+	buf_addf(out, "<span class=health>%s</span>", entry_label(entry));
 	/* UINT64_MAX is maintenance without an end. */
 	if (entry->health == HEALTH_MAINTENANCE && event.maintenance_until_ms != UINT64_MAX) {
 		buf_add_str(out, " until ");
@@ -172,13 +217,16 @@ static void add_state(const struct page *p, const struct status_entry *entry,
 		return;
 	/* These labels do not show whether the subject is up or down, so add its state. */
 	if (entry->health == HEALTH_MAINTENANCE || entry->health == HEALTH_ACKNOWLEDGED ||
-	    entry->health == HEALTH_UNKNOWN || is_labeled_flapping)
+	    (entry->health == HEALTH_UNKNOWN && !status_view_is_stopped(entry)) ||
+	    is_labeled_flapping)
 		buf_addf(out, DOT "%s", peer_state_names[event.state]);
 	/* The start of a degradation is not recorded. */
 	if (!is_degraded || is_labeled_flapping) {
 		buf_add_str(out, " for ");
 		wording_add_duration(out, event.since_ms, p->view->now_ms);
 	}
+	if (status_view_is_stopped(entry))
+		buf_add_str(out, DOT "expected to return");
 	add_reason(out, entry, details);
 	if (entry->is_flapping && !is_labeled_flapping)
 		buf_add_str(out, DOT "flapping");
@@ -235,6 +283,15 @@ static void add_probe_facts(const struct page *p, const struct probe_details *d)
 		      d->certificate_expires_ms);
 }
 
+/* Return whether a subject is the only problem, or the only critical one. */
+static bool is_main_problem(const struct page *p, const struct status_entry *entry)
+{
+	if (p->problem_count <= 1)
+		return status_is_problem(entry->urgency);
+	return entry->urgency == URGENCY_CRITICAL && entry == p->problems[0] &&
+	       p->problems[1]->urgency != URGENCY_CRITICAL;
+}
+
 /* Append the output that belongs to a subject's present state. */
 static void add_entry_output(const struct page *p, const struct status_entry *entry,
 			     const struct status_details *details)
@@ -242,11 +299,13 @@ static void add_entry_output(const struct page *p, const struct status_entry *en
 	struct span output = status_reason_output(entry, details);
 	struct buf id = BUF_INIT(LIMIT_LOG_LINE_BYTES);
 
-	if (is_subject_page(p) && details->is_job && !status_reason_is_unfinished_run(entry))
-		return; /* that page shows the output of each run */
+	/* A job's page lists the output of each run, and repeats only that of a failure here. */
+	if (is_subject_page(p) && details->is_job && !status_reason_is_unfinished_run(entry) &&
+	    details->job.last_status <= 0)
+		return;
 	wording_add_parameter(&id, entry->type, entry->name);
 	status_html_add_output(p->out, id.data, status_view_output(p->view, entry->type, output),
-			       status_is_problem(entry->urgency) && p->problem_count <= 1);
+			       is_subject_page(p) || is_main_problem(p, entry));
 	buf_release(&id);
 }
 
@@ -257,10 +316,13 @@ static void add_entry(const struct page *p, const struct status_entry *entry)
 	/* The services (monitors, the quorum and receivers) are at the end of the entries. */
 	bool is_service = p->view->service_count > 0 && entry >= p->view->services;
 
-	buf_addf(p->out, "<li class='row %s'>", health_names[entry->health]);
+	buf_addf(p->out, "<li class='row %s%s'>", health_names[entry->health],
+		 severity_class(entry->urgency));
 	add_name(p, entry->health, &(struct incident){ .type = entry->type, .name = entry->name },
 		 status_entry_title(entry));
-	buf_add_str(p->out, subject_type_names[entry->type]);
+	buf_add_str(
+		p->out,
+		subject_type_names[entry->type == SUBJECT_QUORUM ? SUBJECT_MONITOR : entry->type]);
 	/* The link shows the title, so add the name. */
 	if (entry->labels.title != NULL)
 		status_html_add_optional(p->out, " ", entry->name);
@@ -270,6 +332,8 @@ static void add_entry(const struct page *p, const struct status_entry *entry)
 	status_html_add_optional(p->out, DOT, entry->labels.zone);
 	if (entry->urgency == URGENCY_WARNING)
 		buf_add_str(p->out, DOT "warning");
+	if (entry->urgency == URGENCY_CRITICAL)
+		buf_add_str(p->out, " <mark>critical</mark>");
 	buf_add_str(p->out, "</small><p class=meta>");
 	add_state(p, entry, &details);
 	buf_add_str(p->out, "</p></div>");
@@ -294,18 +358,20 @@ static void add_entry(const struct page *p, const struct status_entry *entry)
 static void add_group_head(const struct page *p, const struct status_group *g)
 {
 	const char *separator = "";
+	struct tally terms[TALLIES];
 
-	buf_addf(p->out, "<div class='row %s'>", health_names[g->totals.worst->health]);
+	divide_totals(&g->totals, terms);
+	buf_addf(p->out, "<div class='row %s%s'>", health_names[g->totals.worst->health],
+		 severity_class(g->totals.worst->urgency));
 	status_style_add_icon(p->out, g->totals.worst->health);
 	buf_add_str(p->out, "<div><h3><a href='");
 	add_query(p->out, query_of(p, g->name));
 	buf_add_str(p->out, "'>");
 	status_html_add_text(p->out, g->name[0] != '\0' ? g->name : "No group");
 	buf_add_str(p->out, "</a></h3><small>");
-	for (int i = 0; i < HEALTH_COUNT; i++)
-		if (g->totals.counts[i] > 0) {
-			buf_addf(p->out, "%s%zu %s", separator, g->totals.counts[i],
-				 label_of((enum health)i));
+	for (size_t i = 0; i < TALLIES; i++)
+		if (terms[i].count > 0) {
+			buf_addf(p->out, "%s%zu %s", separator, terms[i].count, terms[i].label);
 			separator = ", ";
 		}
 	buf_add_str(p->out, "</small></div>");
@@ -444,11 +510,13 @@ static void add_incident(void *arg, const struct incident *incident)
 	struct page *p = arg;
 	bool is_open = incident->ended_ms == 0;
 	enum health health = incident_health(p, incident);
+	enum urgency urgency = status_urgency(health, incident->severity, (struct event_cause){});
 	struct buf clause = BUF_INIT(LIMIT_LOG_LINE_BYTES);
 
 	if (p->incident_count++ >= STATUS_PAGE_INCIDENTS_MAX)
 		return;
-	buf_addf(p->out, "<li class='row %s%s'>", health_names[health], is_open ? "" : " ended");
+	buf_addf(p->out, "<li class='row %s%s'>", health_names[health],
+		 is_open ? severity_class(urgency) : " ended");
 	status_view_add_clause(p->view, incident, &clause);
 	add_name(p, health, incident, clause.data);
 	buf_release(&clause);
@@ -460,8 +528,11 @@ static void add_incident(void *arg, const struct incident *incident)
 	if (is_open && !is_subject_page(p)) {
 		buf_add_str(p->out, severity_names[incident->severity]);
 	} else {
-		/* The incident of a probe keeps the cause with which it began. */
-		buf_add_str(p->out, is_open && incident->type == SUBJECT_PROBE ? "at first: " : "");
+		/* The outage of a probe keeps the cause with which it began. */
+		const bool is_first =
+			incident->type == SUBJECT_PROBE && strcmp(incident->state, "degraded") != 0;
+
+		buf_add_str(p->out, is_first ? "at first: " : "");
 		status_html_add_cause(p->out, incident);
 	}
 	if (health == HEALTH_MAINTENANCE)
@@ -564,6 +635,8 @@ static enum health overall_health(const struct page *p)
 		return p->view->entries->health;
 	if (t->pending_count == t->count)
 		return HEALTH_UNKNOWN; /* no subject has a result */
+	if (status_view_is_stopped(t->worst))
+		return HEALTH_LEFT;
 	return t->problem_level == NAGIOS_OK ? HEALTH_UP : t->worst->health;
 }
 
@@ -610,20 +683,24 @@ static void add_verdict(const struct page *p, struct span verdict)
 	const struct status_totals *totals = &p->view->totals;
 	enum nagios level =
 		totals->pending_count == totals->count ? NAGIOS_UNKNOWN : totals->problem_level;
+	const char *css_class =
+		is_subject_page(p) ? health_names[overall_health(p)] : nagios_name(level);
+	struct tally terms[TALLIES];
 
-	buf_addf(p->out, "<section id=verdict class='card %s'>",
-		 is_subject_page(p) ? health_names[overall_health(p)] : nagios_name(level));
+	divide_totals(totals, terms);
+	if (is_subject_page(p) && totals->warning_count > 0)
+		css_class = nagios_name(NAGIOS_WARNING);
+	buf_addf(p->out, "<section id=verdict class='card %s'>", css_class);
 	status_style_add_icon(p->out, overall_health(p));
 	buf_add_str(p->out, "<div><h1>");
 	xml_add_text(p->out, verdict);
 	buf_add_str(p->out, "</h1><ul>");
-	for (int i = 0; i < HEALTH_COUNT; i++) {
-		if (totals->counts[i] == 0 || is_subject_page(p))
+	for (const struct tally *t = terms; t < terms + TALLIES; t++) {
+		if (t->count == 0 || is_subject_page(p))
 			continue;
-		buf_addf(p->out, "<li class=%s>", health_names[i]);
-		status_style_add_icon(p->out, (enum health)i);
-		buf_addf(p->out, "<span><b>%zu</b> %s</span></li>", totals->counts[i],
-			 label_of((enum health)i));
+		buf_addf(p->out, "<li class='%s%s'>", health_names[t->health], t->severity_class);
+		status_style_add_icon(p->out, t->health);
+		buf_addf(p->out, "<span><b>%zu</b> %s</span></li>", t->count, t->label);
 	}
 	buf_add_str(p->out, "</ul></div></section>\n");
 }
@@ -647,17 +724,18 @@ static void add_footer(const struct page *p)
 /* Fill the list of problems at the top of the page with the most urgent subjects of all groups. */
 static void select_problems(struct page *p)
 {
-	struct status_view candidates = *p->view;
+	const struct status_view *v = p->view;
 
-	/* The page of one group lists only the services here. */
-	if (candidates.query.has_group && candidates.service_count == 0)
+	if (!v->query.has_group) {
+		p->problem_count =
+			status_view_most_urgent(v, URGENCY_DEGRADED, p->problems, PROBLEMS_MAX);
 		return;
-	if (candidates.query.has_group) {
-		candidates.entries += candidates.entry_count - candidates.service_count;
-		candidates.entry_count = candidates.service_count;
 	}
-	p->problem_count =
-		status_view_most_urgent(&candidates, URGENCY_DEGRADED, p->problems, PROBLEMS_MAX);
+	/* The page of one group lists only a lost quorum here. */
+	for (size_t i = 0; i < v->service_count && p->problem_count == 0; i++)
+		if (v->services[i].type == SUBJECT_QUORUM &&
+		    status_is_problem(v->services[i].urgency))
+			p->problems[p->problem_count++] = &v->services[i];
 }
 
 static void add_problems(const struct page *p)

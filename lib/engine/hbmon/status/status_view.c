@@ -106,11 +106,25 @@ static const char *group_of(const struct status_entry *e)
 	return e->labels.group == NULL ? "" : e->labels.group;
 }
 
+/*
+ * Return whether an entry counts for the verdict. A service without events does not, as in hbmon
+ * status. For one group, the only service that counts is the quorum, on which its states depend.
+ */
+static bool is_counted(const struct status_view *v, const struct status_entry *e)
+{
+	if (!is_service(e))
+		return true;
+	return e->subject != NULL &&
+	       (!v->query.has_group || (e->type == SUBJECT_QUORUM && e->state == PEER_DOWN));
+}
+
 static void add_entry(void *arg, const struct status_entry *entry)
 {
 	struct status_view *v = arg;
 
 	if (!is_in_view(v, entry->type, entry->name))
+		return;
+	if (!is_service(entry) && !is_selected(v, entry->labels.group))
 		return;
 	v->entries = mem_room(v->entries, v->entry_count, &v->entry_cap, sizeof(v->entries[0]));
 	v->entries[v->entry_count++] = *entry;
@@ -150,6 +164,8 @@ static void add_to_totals(struct status_totals *t, const struct status_entry *e)
 
 	t->count++;
 	t->counts[e->health]++;
+	t->stopped_count += status_view_is_stopped(e) ? 1 : 0;
+	t->warning_count += e->urgency == URGENCY_WARNING ? 1 : 0;
 	t->level = health_worse_level(t->level, level);
 	if (e->urgency == URGENCY_PENDING)
 		t->pending_count++;
@@ -186,14 +202,11 @@ void status_view_fill(struct status_view *view)
 	for (size_t i = 0; i < view->entry_count; i++) {
 		const struct status_entry *entry = &view->entries[i];
 
-		/*
-		 * Count the subjects that hbmon status lists, which omits services without events.
-		 */
-		if (!is_service(entry) || entry->subject != NULL)
+		if (is_counted(view, entry))
 			add_to_totals(&view->totals, entry);
 		if (is_service(entry) && view->service_count++ == 0)
 			view->services = entry; /* the first service; the others follow it */
-		if (!is_service(entry) && is_selected(view, entry->labels.group))
+		if (!is_service(entry))
 			add_to_group(view, entry, &group_cap);
 	}
 	if (view->group_count > 0)
@@ -347,8 +360,12 @@ void status_view_add_clause(const struct status_view *v, const struct incident *
 	buf_add_str(out, " in total");
 }
 
-static const char *words_of(enum health health)
+static const char *words_of(const struct status_entry *entry)
 {
+	const enum health health = entry->health;
+
+	if (status_view_is_stopped(entry))
+		return "stopped, and expected to return";
 	if (health == HEALTH_ACKNOWLEDGED)
 		return "down";
 	if (health == HEALTH_UNKNOWN)
@@ -373,7 +390,7 @@ static void add_subject_verdict(const struct status_view *v, const struct status
 		incident = (struct incident){ .type = entry->type,
 					      .name = entry->name,
 					      .title = entry->labels.title,
-					      .state = words_of(entry->health) };
+					      .state = words_of(entry) };
 		if (entry->health == HEALTH_DEGRADED && entry->is_flapping)
 			incident.state = "flapping";
 		if (entry->urgency == URGENCY_PENDING)
@@ -385,53 +402,98 @@ static void add_subject_verdict(const struct status_view *v, const struct status
 	add_clause(&incident, out);
 }
 
-/* Append the number of subjects that share the most urgent health, and the first of their names. */
-static void add_shared_verdict(const struct status_view *v, size_t total, struct buf *out)
+static bool is_lost_quorum(const struct status_entry *e)
 {
-	const struct status_entry *named[VERDICT_NAMES_MAX];
-	size_t count = status_view_most_urgent(v, URGENCY_DEGRADED, named,
-					       num_min(total, VERDICT_NAMES_MAX));
-
-	buf_addf(out, "%zu subjects are %s", total, words_of(v->totals.worst->health));
-	for (size_t i = 0; i < count; i++)
-		buf_addf(out, "%s%s", i == 0 ? ": " : ", ", status_entry_title(named[i]));
-	if (count < total)
-		buf_addf(out, " and %zu more", total - count);
+	return e->type == SUBJECT_QUORUM && e->state == PEER_DOWN && status_is_problem(e->urgency);
 }
 
-static void add_good_verdict(const struct status_totals *t, struct buf *out)
+/* The subjects that share the most urgent problem, apart from a lost quorum. */
+struct headline {
+	const struct status_entry *named[VERDICT_NAMES_MAX];
+	size_t count;
+	const struct status_entry *lost_quorum; /* or NULL */
+};
+
+static struct headline find_headline(const struct status_view *v)
 {
-	if (t->counts[HEALTH_UP] == t->count)
-		buf_add_str(out, "Everything is up");
-	else if (t->pending_count == t->count)
-		buf_add_str(out, "No job has run yet");
+	struct headline h = { .count = 0 };
+
+	for (size_t i = 0; i < v->entry_count; i++) {
+		/* The services are the last entries, so begin there, and wrap around. */
+		const struct status_entry *e =
+			&v->entries[(v->entry_count - v->service_count + i) % v->entry_count];
+
+		if (!is_counted(v, e) || !status_is_problem(e->urgency))
+			continue;
+		if (is_lost_quorum(e)) {
+			h.lost_quorum = e;
+			continue;
+		}
+		if (h.count > 0 && e->urgency < h.named[0]->urgency)
+			h.count = 0;
+		if (h.count > 0 &&
+		    (e->urgency > h.named[0]->urgency ||
+		     status_view_is_stopped(e) != status_view_is_stopped(h.named[0])))
+			continue;
+		if (h.count < VERDICT_NAMES_MAX)
+			h.named[h.count] = e;
+		h.count++;
+	}
+	return h;
+}
+
+/* Append the verdict about the subjects of a headline, of which there is at least one. */
+static void add_problem_verdict(const struct status_view *v, const struct headline *h,
+				struct buf *out)
+{
+	const struct status_entry *worst = h->named[0];
+	const size_t named_count = num_min(h->count, VERDICT_NAMES_MAX);
+
+	if (h->count == 1)
+		add_subject_verdict(v, worst, out);
 	else
-		buf_add_str(out, "No problems");
+		buf_addf(out, "%zu subjects are %s", h->count, words_of(worst));
+	for (size_t i = 0; h->count > 1 && i < named_count; i++)
+		buf_addf(out, "%s%s", i == 0 ? ": " : ", ", status_entry_title(h->named[i]));
+	if (named_count < h->count)
+		buf_addf(out, " and %zu more", h->count - named_count);
+	if (worst->health == HEALTH_ACKNOWLEDGED)
+		buf_add_str(out, " (acknowledged)");
+}
+
+static void add_good_verdict(const struct status_view *v, struct buf *out)
+{
+	const struct status_totals *t = &v->totals;
+	const char *scope = v->query.has_group ? " in this group" : "";
+
+	if (t->count == 0)
+		buf_addf(out, "Nothing%s is monitored yet", scope);
+	else if (t->counts[HEALTH_UP] == t->count)
+		buf_addf(out, "Everything%s is up", scope);
+	else if (t->pending_count == t->count)
+		buf_addf(out, "No job%s has run yet", scope);
+	else
+		buf_addf(out, "No problems%s", scope);
 }
 
 void status_view_add_verdict(const struct status_view *view, struct buf *out)
 {
-	const struct status_totals *t = &view->totals;
-	bool is_overview = view->query.subject[0] == '\0';
-	/* The most urgent subject, or the one that the query names. It is NULL if there is none. */
-	const struct status_entry *worst = is_overview ? t->worst : view->entries;
-	size_t alike_count = 0;
+	struct headline h;
 
-	if (is_overview && worst == NULL) {
-		buf_add_str(out, "Nothing is monitored yet");
+	if (view->query.subject[0] != '\0') {
+		add_subject_verdict(view, view->entries, out);
+		if (view->entries != NULL && view->entries->health == HEALTH_ACKNOWLEDGED)
+			buf_add_str(out, " (acknowledged)");
 		return;
 	}
-	if (is_overview && !status_is_problem(worst->urgency)) {
-		add_good_verdict(t, out);
-		return;
+	h = find_headline(view);
+	/* A lost quorum comes first, because it puts everything else in doubt. */
+	if (h.lost_quorum != NULL) {
+		add_subject_verdict(view, h.lost_quorum, out);
+		buf_add_str(out, h.count > 0 ? ". " : "");
 	}
-	if (is_overview)
-		alike_count = t->counts[worst->health] -
-			      (worst->health == HEALTH_UNKNOWN ? t->pending_count : 0);
-	if (alike_count > 1)
-		add_shared_verdict(view, alike_count, out);
-	else
-		add_subject_verdict(view, worst, out);
-	if (worst != NULL && worst->health == HEALTH_ACKNOWLEDGED)
-		buf_add_str(out, " (acknowledged)");
+	if (h.count > 0)
+		add_problem_verdict(view, &h, out);
+	else if (h.lost_quorum == NULL)
+		add_good_verdict(view, out);
 }

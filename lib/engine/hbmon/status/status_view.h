@@ -37,6 +37,8 @@ struct status_query {
 struct status_totals {
 	size_t count, counts[HEALTH_COUNT];
 	size_t pending_count; /* of the jobs that have not run yet */
+	size_t stopped_count; /* of the senders that have left, and are expected to return */
+	size_t warning_count; /* of the subjects that are down with the severity warning */
 	enum nagios level;
 	enum nagios problem_level; /* the level without those jobs */
 	const struct status_entry *worst; /* the most urgent subject, or NULL if count is 0 */
@@ -57,7 +59,7 @@ struct status_view {
 	uint64_t now_ms; /* Unix time */
 	bool hides_job_output; /* the client may not read it */
 	/* status_view_fill sets these. */
-	struct status_totals totals; /* of all subjects, whatever the selected group */
+	struct status_totals totals; /* of all subjects, or of the selected group and the quorum */
 	struct status_group *groups; /* the selected groups, most urgent first */
 	size_t group_count;
 	const struct status_entry *services; /* monitors, the quorum and receivers */
@@ -75,6 +77,12 @@ bool status_query_parse(struct span text, struct status_query *out);
 static inline enum nagios status_totals_level(const struct status_totals *t)
 {
 	return t->count == 0 ? NAGIOS_UNKNOWN : t->level;
+}
+
+/* Return whether a subject is a sender that was stopped on purpose, and is expected to return. */
+static inline bool status_view_is_stopped(const struct status_entry *e)
+{
+	return e->health == HEALTH_UNKNOWN && e->state == PEER_LEFT;
 }
 
 /* Collect, group and sort the subjects. */

@@ -148,7 +148,7 @@ static void test_status_page__a_link_selects_one_subject_whatever_its_name(void 
 		(void)snprintf(text, sizeof(text), "sender=%s", names[i][1]);
 		render(&w, text);
 		assert_int_equal(count(&w.page, " is down</h1>"), 1);
-		assert_int_equal(count(&w.page, "<li class='row down'>"), 1);
+		assert_int_equal(count(&w.page, "<li class='row down critical'>"), 1);
 		assert_int_equal(count(&w.json, "\"type\":\"sender\""), 1);
 	}
 	render(&w, "job=..");
@@ -183,11 +183,11 @@ static void test_status_page__omitted_subjects_are_counted(void **state)
 		change(&w, name, i < 9970 ? PEER_UP : PEER_DOWN);
 	}
 	render(&w, "");
-	assert_int_equal(count(&w.page, "<li class='row down'>"), STATUS_PAGE_GROUP_ROWS_MAX);
+	assert_int_equal(count(&w.page, "<li class='row down critical'>"), STATUS_PAGE_GROUP_ROWS_MAX);
 	assert_int_equal(count(&w.page, "9980 not shown, 10 with a problem."), 1);
 	assert_true(w.page.size < 100000);
 	render(&w, "group=");
-	assert_int_equal(count(&w.page, "<li class='row down'>"), 30);
+	assert_int_equal(count(&w.page, "<li class='row down critical'>"), 30);
 	assert_int_equal(count(&w.page, "<li class='row up'>"),
 			 STATUS_PAGE_ROWS_MAX - 30 + 1); /* and the monitor */
 	assert_int_equal(count(&w.page, "9500 not shown, none with a problem."), 1);
@@ -208,7 +208,10 @@ static void test_status_page__a_critical_failure_precedes_any_number_of_warnings
 	}
 	change(&w, "z", PEER_DOWN);
 	render(&w, "");
-	assert_int_equal(count(&w.page, "14 subjects are down: z, a1, a2 and 11 more</h1>"), 1);
+	assert_int_equal(count(&w.page, "Sender z is down</h1>"), 1);
+	assert_int_equal(count(&w.page, "<b>13</b> down (warning)"), 1);
+	assert_int_equal(count(&w.page, "<li class='row down critical'>"), 1);
+	assert_int_equal(count(&w.page, "<li class='row down warning'>"), 13);
 	assert_ptr_equal(strstr(w.page.data, "class=name>"), strstr(w.page.data, "class=name>z<"));
 	assert_true(strstr(w.page.data, "name>a2<") < strstr(w.page.data, "name>a10<"));
 	assert_true(strstr(w.page.data, "group=z'") < strstr(w.page.data, "group=a'"));
@@ -269,7 +272,7 @@ static void test_status_page__omitted_groups_are_counted(void **state)
 	render(&w, "");
 	assert_int_equal(count(&w.page, "<h3>"), STATUS_PAGE_GROUPS_MAX);
 	assert_int_equal(count(&w.page, "3 more groups"), 1);
-	assert_int_equal(count(&w.page, "<li class='row down'>"), 1);
+	assert_int_equal(count(&w.page, "<li class='row down critical'>"), 1);
 	buf_release(&config);
 	end(&w);
 }
