@@ -110,14 +110,16 @@ static void examine_input(struct check_runner *runner)
 
 /* --- Checks. */
 
-struct check check_runner_shell_check(struct arena *arena, const char *text)
+struct live_check check_runner_shell_check(struct arena *arena, const char *text)
 {
 	char *guarded = command_check_guard_negation(text);
 	const struct shell_command command = { .kind = SHELL_CONDITION, .text = guarded };
 	char *const *argv = shell_argv(arena, command);
 
 	mem_free(guarded);
-	return (struct check){ .argv = argv, .is_shell_text = true, .output = CHECK_OUTPUT_INIT };
+	return (struct live_check){ .argv = argv,
+				    .is_shell_text = true,
+				    .output = CHECK_OUTPUT_INIT };
 }
 
 /*
@@ -204,7 +206,7 @@ static int redirect_streams(void *arg)
 	return r;
 }
 
-static int supervise(struct check_runner *runner, struct check *check, struct err *err)
+static int supervise(struct check_runner *runner, struct live_check *check, struct err *err)
 {
 	/*
 	 * These variables are removed from the environment of a shell text. For example, an
@@ -246,7 +248,7 @@ static int supervise(struct check_runner *runner, struct check *check, struct er
 	return 0;
 }
 
-int check_runner_run(struct check_runner *runner, struct check *check, struct err *err)
+int check_runner_run(struct check_runner *runner, struct live_check *check, struct err *err)
 {
 	int r;
 

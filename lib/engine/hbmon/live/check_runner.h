@@ -12,7 +12,7 @@
 #include "engine/hbmon/live/check_output.h"
 #include "process/supervisor.h"
 
-struct check {
+struct live_check {
 	char *const *argv;
 	bool is_shell_text;
 	bool has_null_input; /* it reads /dev/null, whatever check_runner_guard_input has chosen */
@@ -31,11 +31,11 @@ struct check_runner {
 	int signal_fd;
 	int input[2]; /* the silent pipe that checks read; without a writer, they read /dev/null */
 	bool is_input_idle; /* the caller's input is a stream with neither data nor an end yet */
-	struct check *running; /* or NULL */
+	struct live_check *running; /* or NULL */
 };
 
 /* Return the check for a shell text. Its words belong to the arena. */
-struct check check_runner_shell_check(struct arena *arena, const char *text);
+struct live_check check_runner_shell_check(struct arena *arena, const char *text);
 
 /*
  * Initialize the private members, and block the signals. Return 0 or a negative errno. Release the
@@ -56,7 +56,8 @@ bool check_runner_withholds_input(const struct check_runner *r);
  * Run a check, and store its output and result in it. No other child may be running whose status is
  * needed. Return 0, or a negative errno if the pipes or the supervisor cannot be set up.
  */
-[[nodiscard]] int check_runner_run(struct check_runner *r, struct check *check, struct err *err);
+[[nodiscard]] int check_runner_run(struct check_runner *r, struct live_check *check,
+				   struct err *err);
 
 /* Sleep for pause_ms, or until the deadline, a signal, or until fd (which may be -1) is readable. */
 void check_runner_pause(struct check_runner *r, uint64_t pause_ms, int fd);

@@ -26,7 +26,7 @@ struct give_up {
 	/* private */
 	struct give_up_options options;
 	struct arena words;
-	struct check unless;
+	struct live_check unless;
 };
 
 /*

@@ -75,8 +75,8 @@ static void start(struct fixture *f, const char *config)
 	f->subjects = subject_table_new(
 		&(struct subject_table_config){ .loop = f->loop, .events = f->events });
 	f->runner = probe_runner_new(f->loop);
-	f->tracker = job_tracker_new(
-		&(struct job_tracker_config){ f->loop, f->subjects, f->shared, .runner = f->runner });
+	f->tracker = job_tracker_new(&(struct job_tracker_config){ f->loop, f->subjects, f->shared,
+								   .runner = f->runner });
 	assert_int_equal(sections_parse(&f->sections, types, span_str(config), NULL), 0);
 	assert_int_equal(job_tracker_prepare(f->tracker, f->sections, NULL), 0);
 	job_tracker_adopt(f->tracker, 60000);

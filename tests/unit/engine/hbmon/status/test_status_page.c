@@ -183,7 +183,8 @@ static void test_status_page__omitted_subjects_are_counted(void **state)
 		change(&w, name, i < 9970 ? PEER_UP : PEER_DOWN);
 	}
 	render(&w, "");
-	assert_int_equal(count(&w.page, "<li class='row down critical'>"), STATUS_PAGE_GROUP_ROWS_MAX);
+	assert_int_equal(count(&w.page, "<li class='row down critical'>"),
+			 STATUS_PAGE_GROUP_ROWS_MAX);
 	assert_int_equal(count(&w.page, "9980 not shown, 10 with a problem."), 1);
 	assert_true(w.page.size < 100000);
 	render(&w, "group=");
