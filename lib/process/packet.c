@@ -22,18 +22,18 @@ int packet_open_pair(int ends[static 2])
 	return socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0 ? -errno : 0;
 }
 
-void packet_add_string(struct packet *p, const char *text)
+void packet_add_string(struct process_packet *p, const char *text)
 {
 	buf_add(&p->bytes, span_of(text, strlen(text) + 1));
 }
 
-void packet_add_strings(struct packet *p, char *const *texts)
+void packet_add_strings(struct process_packet *p, char *const *texts)
 {
 	for (; *texts != NULL; texts++)
 		packet_add_string(p, *texts);
 }
 
-void packet_add_bytes(struct packet *p, struct span bytes)
+void packet_add_bytes(struct process_packet *p, struct span bytes)
 {
 	buf_add(&p->bytes, span_of(&bytes.len, sizeof(bytes.len)));
 	buf_add(&p->bytes, bytes);
@@ -54,7 +54,7 @@ static void skip_sent(struct msghdr *message, size_t size)
 	message->msg_iov->iov_len -= size;
 }
 
-int packet_send(int socket, struct packet *p)
+int packet_send(int socket, struct process_packet *p)
 {
 	const size_t fd_bytes = p->fd_count * sizeof(int);
 	const struct cmsghdr head = { .cmsg_len = CMSG_LEN(fd_bytes),
@@ -83,7 +83,7 @@ int packet_send(int socket, struct packet *p)
 	return r;
 }
 
-bool packet_receive(int socket, struct packet *p)
+bool packet_receive(int socket, struct process_packet *p)
 {
 	size_t size = 0;
 	struct packet_rights rights;
@@ -137,7 +137,7 @@ struct span packet_take_bytes(struct span *rest)
 	return take(rest, size);
 }
 
-char **packet_strings(const struct packet *p, size_t offset)
+char **packet_strings(const struct process_packet *p, size_t offset)
 {
 	char *const start = p->bytes.data + offset, *const end = p->bytes.data + p->bytes.size;
 	size_t count = 0;

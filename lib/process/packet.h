@@ -9,7 +9,7 @@
 
 constexpr size_t PACKET_FDS_MAX = 2;
 
-struct packet {
+struct process_packet {
 	struct buf bytes;
 	int fds[PACKET_FDS_MAX];
 	size_t fd_count;
@@ -21,26 +21,26 @@ struct packet {
 [[nodiscard]] int packet_open_pair(int ends[static 2]);
 
 /* Append a string with its NUL, or a list of strings that ends with NULL. */
-void packet_add_string(struct packet *p, const char *text);
-void packet_add_strings(struct packet *p, char *const *texts);
+void packet_add_string(struct process_packet *p, const char *text);
+void packet_add_strings(struct process_packet *p, char *const *texts);
 
 /* Append bytes with their size. */
-void packet_add_bytes(struct packet *p, struct span bytes);
+void packet_add_bytes(struct process_packet *p, struct span bytes);
 
 /* Send a packet, and free its bytes. Its descriptors stay open. Return 0 or a negative errno. */
-[[nodiscard]] int packet_send(int socket, struct packet *p);
+[[nodiscard]] int packet_send(int socket, struct process_packet *p);
 
 /*
  * Replace the contents of p with the next packet. The caller owns its descriptors, and frees its
  * bytes. Return false if the other end is closed.
  */
-[[nodiscard]] bool packet_receive(int socket, struct packet *p);
+[[nodiscard]] bool packet_receive(int socket, struct process_packet *p);
 
 /* Remove a value of a fixed size, or what packet_add_bytes has added, from the rest of a packet. */
 void packet_take(struct span *rest, void *out, size_t size);
 struct span packet_take_bytes(struct span *rest);
 
 /* Return the strings from `offset` to the end, followed by NULL. Free the array with mem_free. */
-char **packet_strings(const struct packet *p, size_t offset);
+char **packet_strings(const struct process_packet *p, size_t offset);
 
 #endif

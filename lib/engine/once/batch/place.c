@@ -76,7 +76,7 @@ struct place_process {
 	int open_stream; /* the stream of live output that has left a line incomplete, or 0 */
 };
 
-static void send_answer(const struct place_process *w, struct packet *answer)
+static void send_answer(const struct place_process *w, struct process_packet *answer)
 {
 	if (packet_send(w->socket, answer) < 0)
 		_exit(1); /* the supervisor terminates any command */
@@ -86,7 +86,7 @@ static void send_answer(const struct place_process *w, struct packet *answer)
 static void send_message(const void *arg, const struct log_message *message)
 {
 	const struct place_process *w = arg;
-	struct packet answer = PACKET_INIT;
+	struct process_packet answer = PACKET_INIT;
 
 	buf_add_char(&answer.bytes, message->is_error ? ANSWER_ERROR : ANSWER_WARNING);
 	if (!span_starts(span_str(message->text), span_str(w->key)))
@@ -160,7 +160,7 @@ static int attempt(struct place_process *w, struct once_command *c)
 	return supervisor_has_ended(w->run.lasting, &ended) ? ended.error : -EMFILE;
 }
 
-static void add_capture(struct packet *answer, const struct output_capture *c)
+static void add_capture(struct process_packet *answer, const struct output_capture *c)
 {
 	buf_add(&answer->bytes, span_of(&c->total, sizeof(c->total)));
 	packet_add_bytes(answer, buf_span(&c->kept));
@@ -170,7 +170,7 @@ static void add_capture(struct packet *answer, const struct output_capture *c)
 static bool run_attempt(struct place_process *w, struct once_command *c)
 {
 	struct attempt_report report = { .start_error = attempt(w, c) };
-	struct packet answer = PACKET_INIT;
+	struct process_packet answer = PACKET_INIT;
 
 	report.result = c->result;
 	report.has_retry_text = c->has_retry_text;
@@ -194,7 +194,7 @@ static bool run_attempt(struct place_process *w, struct once_command *c)
 	return !report.is_last;
 }
 
-static bool obey(struct place_process *w, const struct packet *order)
+static bool obey(struct place_process *w, const struct process_packet *order)
 {
 	char **strings = packet_strings(order, sizeof(struct order_head));
 	struct order_head head;
@@ -255,7 +255,7 @@ static void choose_signals(void)
 					    .liveness_fd = setup->liveness_fd,
 					    .skips_flush = true, /* the jobs share their flushes */
 					    .on_wait = wait_without_limit } };
-	struct packet order = PACKET_INIT;
+	struct process_packet order = PACKET_INIT;
 
 	/* Die with the batch, so that the supervisor terminates the command. */
 	if (prctl(PR_SET_PDEATHSIG, (unsigned long)SIGKILL) < 0 || getppid() != batch)
@@ -362,7 +362,7 @@ static int start_process(struct item_place *p)
 static int send_order(const struct item_place *p, const struct once_command *c, const char *item,
 		      bool is_probe)
 {
-	struct packet order = PACKET_INIT;
+	struct process_packet order = PACKET_INIT;
 	struct order_head head = {}; /* this also clears the padding */
 
 	head.attempt = c->attempt;
@@ -406,8 +406,8 @@ static void take_capture(struct span *rest, struct output_capture *c)
 	buf_add(&c->kept, packet_take_bytes(rest));
 }
 
-static void take_report(struct item_place *p, const struct packet *answer, struct once_command *c,
-			struct spool *spool)
+static void take_report(struct item_place *p, const struct process_packet *answer,
+			struct once_command *c, struct spool *spool)
 {
 	struct span rest = span_from(buf_span(&answer->bytes), 1);
 	struct attempt_report report;
@@ -425,7 +425,7 @@ static void take_report(struct item_place *p, const struct packet *answer, struc
 
 bool item_place_read(struct item_place *p, struct once_command *c, struct spool *spool)
 {
-	struct packet answer = PACKET_INIT;
+	struct process_packet answer = PACKET_INIT;
 	bool has_ended = true;
 
 	if (!packet_receive(p->socket, &answer)) { /* the place was killed */

@@ -65,7 +65,7 @@ int64_t spool_read(const struct spool *s, int stream, uint64_t offset, void *byt
 	return n == 0 ? -EIO : n;
 }
 
-void spool_pack(const struct spool *s, struct packet *p)
+void spool_pack(const struct spool *s, struct process_packet *p)
 {
 	buf_add(&p->bytes, span_of(s, sizeof(*s)));
 	for (size_t i = 0; i < ARRAY_COUNT(s->streams); i++) {
@@ -75,7 +75,7 @@ void spool_pack(const struct spool *s, struct packet *p)
 	}
 }
 
-void spool_unpack(struct spool *s, const struct packet *p, struct span *rest)
+void spool_unpack(struct spool *s, const struct process_packet *p, struct span *rest)
 {
 	size_t used_count = 0;
 

@@ -31,8 +31,8 @@ void spool_add(struct spool *s, int stream, struct span bytes);
 				 size_t size);
 
 /* Pass the output and the errors to an empty spool of another process, which gets the files too. */
-void spool_pack(const struct spool *s, struct packet *p);
-void spool_unpack(struct spool *s, const struct packet *p, struct span *rest);
+void spool_pack(const struct spool *s, struct process_packet *p);
+void spool_unpack(struct spool *s, const struct process_packet *p, struct span *rest);
 
 /*
  * Write the next part of the output: standard output to out_fd, and then standard error to our own.
