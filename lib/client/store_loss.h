@@ -3,13 +3,13 @@
  *
  * The store records a loss until an operator runs `paxosctl accept-loss`. A database does so for
  * all namespaces, and paxosd in one key for each namespace that is affected. Meanwhile the store
- * serves every request, so that it can be repaired, and a lost key looks as if it had never existed.
+ * serves every request, so that it can be repaired. A lost key looks as if it had never existed.
  *
  * The rule: while a loss is pending, the store cannot prove that something has not happened yet. A
  * caller that needs this proof checks store_loss_is_pending after its read, and then exits through
  * store_loss_report. That applies to a new run of once, a number of a sequence, a new or undecided
- * transaction, and an undecided name of `paxosctl decide`. A record that the store still has remains
- * valid, and all other work goes on. tests/e2e/stores/loss-verbs.bats lists every verb.
+ * transaction, and an undecided name of `paxosctl decide`. A record that the store still has
+ * remains valid, and all other work goes on. tests/e2e/stores/loss-verbs.bats lists every verb.
  */
 #ifndef CLIENT_STORE_LOSS_H
 #define CLIENT_STORE_LOSS_H

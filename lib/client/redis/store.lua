@@ -1450,9 +1450,9 @@ local function append_notices(reply, verb)
 	end
 	local is_tolerated = accepts_data_loss and head.is_tolerable == 1
 	if (has_notices or verb == verbs.inspect) and has_loss() and not is_tolerated then
-		append(reply, 'lost', 'the server has run FLUSHDB or FLUSHALL, was promoted from ' ..
-			'a replica, or lacks earlier writes, so the store may have lost data, ' ..
-			'unless it is new')
+		append(reply, 'lost', 'the server has run FLUSHDB or FLUSHALL, was promoted ' ..
+			'from a replica, or lacks earlier writes, so the store may have lost ' ..
+			'data, unless it is new')
 	end
 end
 

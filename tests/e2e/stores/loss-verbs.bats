@@ -19,7 +19,7 @@ teardown()
 	postgres_stop
 }
 
-# Print OUTCOME STORES TOOL VERB ARGUMENT... The calls run in this order, after `prepare` and a loss.
+# Print OUTCOME STORES TOOL VERB ARGUMENT... The calls run in this order after a loss.
 calls()
 {
 	cat <<'END'
