@@ -178,7 +178,7 @@ check_is_silent()
 @test "cron: the line of the guide to watching reports a failed backup, and succeeds once a day" {
 	make_host
 	start_monitor
-	doc_block watch 'hbmon run' | install_crontab
+	doc_block watch 'hbmon run backup' | install_crontab
 	fails_and_recovers 01:30 down
 	is_not_repeated 01:30
 	assert_output_is ''
