@@ -56,3 +56,12 @@ shows()
 	XDG_CONFIG_HOME=$PWD soon_after nsenter -n -t "$!" hbmon run backup --spool . -- true
 	wait_until 60 grep $'backup\tup\tdown' events
 }
+
+@test "old state: the status page has the output of a job's earlier runs" {
+	local page
+
+	page=127.0.0.1:$(free_port)
+	unpack_sample rc.12 hbmon-outputs
+	soon_after watch --config hbmon.conf --state state --http "$page"
+	assert_equal "$(curl -sf "http://$page/?job=backup" | grep -c $'<pre>night\t[123]$')" 3
+}
