@@ -31,8 +31,8 @@ setup()
 	once script -- sh load <a.sql
 	run -122 once script -- sh load <b.sql
 	: >empty
-	once empty -- cat <empty
-	run -122 once empty -- cat <a.sql
+	once blank -- cat <empty
+	run -122 once blank -- cat <a.sql
 	once unread -- true <a.sql
 	run -122 once unread -- true <b.sql
 	assert_output_has '</dev/null'
