@@ -254,6 +254,8 @@ static void give_hint(const struct once_batch *b)
 	if (b->stop == BATCH_ERROR && !has_only_copy)
 		return; /* the error has come with its own remedy */
 	if (counts[ITEM_CRASHED] > 0 && !command_options_allow_rerun(o))
+		hint_explain_status(first_in_state(b, ITEM_CRASHED)->code, o->limit_ms != 0);
+	if (counts[ITEM_CRASHED] > 0 && !command_options_allow_rerun(o))
 		log_hint(
 			"if a second run is harmless, add --on-crash rerun, and %s; otherwise, "
 			"check each crashed item: if it has taken effect, give only that item to "

@@ -108,7 +108,7 @@ static enum recorded_end end_of(const struct command_options *o, const struct at
 	if (r->code == COMMAND_SSH_ERROR)
 		return RECORDED_KILLED; /* a remote command may be done, or still be running */
 	if (r->code == EXIT_DEADLINE && o->retries == 0 && !is_wait(a->argv))
-		return RECORDED_TIMED_OUT; /* a time limit may have cut the work short */
+		return RECORDED_EXITED_LATE; /* a time limit may have cut the work short */
 	return RECORDED_EXITED;
 }
 

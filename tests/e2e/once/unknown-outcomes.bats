@@ -29,6 +29,18 @@ load ../../lib/runbook
 	done
 }
 
+@test "status 124: a command's own status is not blamed on a time limit of once" {
+	run -120 once each b -c 'exit "$1"' <<<124
+	[[ $output != *'its time limit'* ]]
+	assert_output_has '|| exit 1'
+	run -120 once each b -c 'exit "$1"' <<<124
+	assert_output_has '|| exit 1'
+	run -124 once s -- once step --time-limit 1h a -c 'exit 124'
+	[[ $output != *'its time limit'* ]]
+	run -124 once t -- once step --time-limit 10ms a -- tail -f /dev/null
+	assert_output_has 'terminated at its time limit'
+}
+
 @test "status 124: a wait that runs out, or work that may be retried, is an ordinary failure" {
 	run -124 once r -- hbmon until --wait 10ms -- false
 	run_is failed

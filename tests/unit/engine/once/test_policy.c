@@ -86,7 +86,7 @@ static void test_policy__statuses_124_and_255_are_crashes(void **state)
 
 	(void)state;
 	assert_int_equal(end_of(none, failed, payment), RECORDED_EXITED);
-	assert_int_equal(end_of(none, late, payment), RECORDED_TIMED_OUT);
+	assert_int_equal(end_of(none, late, payment), RECORDED_EXITED_LATE);
 	assert_int_equal(end_of(retries, late, payment), RECORDED_EXITED);
 	assert_int_equal(end_of(listed, late, payment), RECORDED_EXITED);
 	assert_int_equal(end_of(listed, timed_out, payment), RECORDED_TIMED_OUT);
@@ -94,9 +94,9 @@ static void test_policy__statuses_124_and_255_are_crashes(void **state)
 	assert_int_equal(end_of(listed, ssh_failed, payment), RECORDED_EXITED);
 	assert_int_equal(end_of(none, late, WORDS(hbmon, wait)), RECORDED_EXITED);
 	assert_int_equal(end_of(none, late, WORDS(hbmon, until)), RECORDED_EXITED);
-	assert_int_equal(end_of(none, late, WORDS(hbmon, run)), RECORDED_TIMED_OUT);
-	assert_int_equal(end_of(none, late, WORDS(hbmon)), RECORDED_TIMED_OUT);
-	assert_int_equal(end_of(none, late, WORDS(pay, wait)), RECORDED_TIMED_OUT);
+	assert_int_equal(end_of(none, late, WORDS(hbmon, run)), RECORDED_EXITED_LATE);
+	assert_int_equal(end_of(none, late, WORDS(hbmon)), RECORDED_EXITED_LATE);
+	assert_int_equal(end_of(none, late, WORDS(pay, wait)), RECORDED_EXITED_LATE);
 }
 
 static void test_policy__the_pause_doubles_up_to_a_minute(void **state)
