@@ -106,7 +106,9 @@ start_server()
 
 @test "an XFS that shuts down crashes the run, and a later one needs no record of it" {
 	make_disk xfs
-	echo 'import fcntl, os; fcntl.ioctl(os.open("disk", 0), 0x8004587D, b"\2\0\0\0")' >shutdown
+	# This is FS_IOC_SHUTDOWN, without a flush of the log.
+	printf '%s\n' 'import fcntl, os, struct' \
+		'fcntl.ioctl(os.open("disk", 0), 0x8004587D, struct.pack("I", 2))' >shutdown
 	crashes_once copy -c 'cp orders disk; /usr/bin/python3 shutdown'
 	inside sh -c 'rm /dev/shm/*; once forgetful -- true'
 }

@@ -169,10 +169,10 @@ overtake()
 	rm -r A
 	run -122 tpc-coord run --log B --id paid plan
 	hint=${output##*, run }
-	$hint
+	sh -c "$hint"
 	DIE_BEFORE='PREPARE TRANS' LD_PRELOAD=$PWD/die_at.so \
 		run -137 tpc-coord run --log B --id paid plan
-	run -66 $hint
+	run -66 sh -c "$hint"
 	tpc-coord run --log B --id paid plan
 	run -1 tpc-coord forget --owner "$(cat B/identity)" paid
 	run -122 tpc-coord run --log C --id paid plan

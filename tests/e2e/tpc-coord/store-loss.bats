@@ -33,7 +33,6 @@ setup()
 	touch old
 	pg 'delete from debit; delete from credit'
 	printf '%s\n\tinsert into %s values (1)\n' "a $pg_address" debit "b $pg_address" credit >plan
-	server=
 }
 
 teardown()
