@@ -93,6 +93,8 @@ leaves_nothing()
 			once "run$i" -- sh -ec 'once step a -- true; once step b -- true'
 		done
 		exits 124 once --time-limit 50ms late -- sh -c 'tail -f /dev/null; :'
+		seq 9 | once each -j 3 batch -- true
+		seq 3 | exits 120 once each --time-limit 50ms slow -- sh -c 'tail -f /dev/null; :'
 	END
 }
 
