@@ -42,8 +42,9 @@ start()
 	(($# == 1)) || options=(--observers "$(seq -s , -f '10.0.0.%g:7788' $#)")
 	for name; do
 		mkfifo "ready.$name"
+		mkdir "state.$name"
 		exec_on "$name" hbmon watch --config hbmon.conf -n "$name" -l '*:7788' --insecure \
-			--detect 1s --flap-half-life 0s "${options[@]}" \
+			--detect 1s --flap-half-life 0s --state "state.$name" "${options[@]}" \
 			--ready-fd 9 9>"ready.$name" >"$name" 2>"$name.log" 3>&- 4>&- &
 		pids+=("$!")
 		read -r _ <"ready.$name"
