@@ -88,12 +88,16 @@ static bool retries_on(const struct command_options *o, unsigned code)
 	return o->retry_on != nullptr && is_listed(o->retry_on, code);
 }
 
-/* Return whether the command is `hbmon wait` or `hbmon until`. */
+/* Return whether the command is `hbmon until`, or `hbmon wait` without a command of its own. */
 static bool is_wait(char *const *argv)
 {
 	if (argv[0] == nullptr || argv[1] == nullptr || strcmp(path_name(argv[0]), "hbmon") != 0)
 		return false;
-	return strcmp(argv[1], "wait") == 0 || strcmp(argv[1], "until") == 0;
+	if (strcmp(argv[1], "wait") != 0)
+		return strcmp(argv[1], "until") == 0;
+	while (*argv != nullptr && strcmp(*argv, "--") != 0)
+		argv++;
+	return *argv == nullptr;
 }
 
 static enum recorded_end end_of(const struct command_options *o, const struct attempt_facts *a)

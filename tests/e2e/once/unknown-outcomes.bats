@@ -21,6 +21,7 @@ load ../../lib/runbook
 	run -120 once s -- once step a -- late
 	effects_are pay pay pay
 	for job in 'timeout 60 late' 'once try --retries 0 -- late' 'once inner -- late' \
+		'hbmon wait --probe exec:true db -- late' \
 		'hbmon run --spool spool --to 127.0.0.1:'"$(free_port)"' job -- late'; do
 		once forget r
 		# shellcheck disable=SC2086 # the words of a command
