@@ -20,7 +20,7 @@ struct held_output {
 
 /*
  * Return whether standard output is a log: a terminal, /dev/null, or the same file as standard
- * error, also behind the pipe of `once step`. Any other output may be read as data.
+ * error, also behind the pipe of `once step` or `hbmon run`. Any other output may be read as data.
  */
 bool output_is_log(void);
 

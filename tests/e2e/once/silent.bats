@@ -62,6 +62,16 @@ load ../../lib/runbook
 	once show backup | grep chatter
 }
 
+@test "--silent: /dev/null is a log behind hbmon run too, and a file is not" {
+	local job=(hbmon run --spool spool --retry-for 0 --to "127.0.0.1:$(free_port)" backup --
+		once -Q --max-out 2 backup -- echo data)
+
+	"${job[@]}" >/dev/null 2>errors
+	"${job[@]}" >/dev/null 2>>errors
+	run -1 grep once: errors
+	run -74 sh -c '"$@" >dump' - "${job[@]}"
+}
+
 @test "--silent: a failure is reported although TMPDIR is full" {
 	mkdir small
 	set -- unshare -rm sh -c 'mount -t tmpfs -o size=4k none small &&
