@@ -169,5 +169,5 @@ bool expected_names_file(const char *text)
 	struct manifest_entry e;
 	const bool is_bare_digest = manifest_digest_parse(span_str(text), &e) && e.algs != 0;
 
-	return !is_bare_digest && !expected_is_digest(text) && subtree_has(&subtree_anywhere, text);
+	return !is_bare_digest && !expected_is_digest(text) && subtree_has(&subtree_named, text);
 }
