@@ -8,6 +8,9 @@
 #include "engine/once/call.h"
 #include "os/out.h"
 
+/* A record does not say why its output is incomplete. */
+#define RESULT_LOSS "truncated or masked"
+
 /* Report the result of once_call_run, which returned `code`. Return the exit status. */
 enum exit_code result_report(struct once_call *call, enum exit_code code, struct out *out);
 

@@ -159,8 +159,9 @@ static void set_result(struct once_call *call, const struct once_command *c)
 		return;
 	}
 	call->is_output_masked = credentials_mask(&c->out, CAPTURE_DATA, &r->out);
-	(void)credentials_mask(&c->err, CAPTURE_LOG, &r->err);
-	r->cut = output_capture_is_cut(&c->err) ? REQUEST_ERR_CUT : 0U;
+	r->cut = 0;
+	if (credentials_mask(&c->err, CAPTURE_LOG, &r->err) || output_capture_is_cut(&c->err))
+		r->cut |= REQUEST_ERR_CUT;
 	if (output_capture_is_cut(&c->out) || call->is_output_masked)
 		r->cut |= REQUEST_OUT_CUT;
 }

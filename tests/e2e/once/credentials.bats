@@ -19,6 +19,15 @@ is_stored()
 	assert_status 0
 	assert_output_is sent
 	assert_stderr_has '+ : *************'
+	run -0 once -q r -c 'set -x; : "$API_TOKEN"; echo sent'
+	assert_output_has 'the stored output is truncated or masked'
+	run -0 once show r
+	assert_output_has 'the stored output is truncated or masked'
+	run -0 once -Q r -c 'set -x; : "$API_TOKEN"; echo sent'
+	assert_output_is ''
+	once plain -c 'echo https://a.example >&2'
+	run -0 once -q plain -c 'echo https://a.example >&2'
+	assert_output_is https://a.example
 }
 
 @test "credentials: a value is masked although a trace has quoted it, or its newline is dropped" {
@@ -48,7 +57,7 @@ is_stored()
 	[ ! -s file.env ]
 	run -0 once -q r -- printenv db_password
 	assert_output_has '************'
-	assert_output_has 'the stored output is masked'
+	assert_output_has 'the stored output is truncated or masked'
 }
 
 @test "credentials: a word of the name must end like a secret, or the variable is compared" {
@@ -81,7 +90,8 @@ is_stored()
 	run ! is_stored den
 	once show key 2>log
 	grep -aF '+ : visible-1 postgres://app:***@db/shop redis://:***@cache' log
-	assert_equal "$(tail -n 1 log | tr '\0' 0)" '0{"https://a.example":"me@b"} amqp://u:***@q'
+	assert_equal "$(tail -n 1 log | tr '\0' 0 | sed 's/once: warning: .*//')" \
+		'0{"https://a.example":"me@b"} amqp://u:***@q'
 }
 
 @test "credentials: nested values, and the parts that truncation leaves, are masked too" {
