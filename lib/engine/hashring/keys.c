@@ -93,7 +93,7 @@ static char find_other_separator(struct span record, char chosen)
 }
 
 /*
- * Log an error and return false if the first record that is not empty has the wrong separator. Its
+ * Log an error and return false if the first record that is not blank has the wrong separator. Its
  * first field would be the whole record.
  */
 static bool check_separator(struct key_reader *reader, const struct span *records, size_t count,
@@ -102,7 +102,7 @@ static bool check_separator(struct key_reader *reader, const struct span *record
 	for (size_t i = 0; i < count && !reader->has_checked_separator; i++) {
 		char other;
 
-		if (records[i].len == 0)
+		if (span_trim(records[i]).len == 0)
 			continue;
 		reader->has_checked_separator = true;
 		other = find_other_separator(records[i], reader->choice->separator);

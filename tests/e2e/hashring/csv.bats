@@ -73,6 +73,8 @@ setup() {
 		assert_output_has "input line 2: the fields are separated by ','"
 		assert_output_has "use -t ','"
 	done
+	run -65 hashring map --ring ring -k 1 <<<$'  \n\t\nanna,17'
+	assert_output_has "input line 3: the fields are separated by ','"
 	run -65 hashring map --ring ring -t , -k 1 <<<'anna;17'
 	run -65 hashring map --ring ring -t ';' -k 2 <<<$'anna\t17'
 	assert_output_has 'separated by tabs'
