@@ -16,7 +16,8 @@
  * removed from all of them, and comment lines and trailing empty lines are dropped.
  *
  * This module does no I/O. After txn_plan_read, the caller reads the files that the entries name,
- * and passes their contents to txn_plan_set_work and txn_plan_expand.
+ * and passes their contents to txn_plan_set_work and txn_plan_expand. A plan and a list must have
+ * passed text_decode, so that they contain no NUL.
  */
 #ifndef CORE_TXN_PLAN_H
 #define CORE_TXN_PLAN_H

@@ -90,6 +90,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct span input = span_of(data, size), text = span_of(data, span_find(input, '\0'));
 	struct span contents = span_from(input, text.len + 1);
+	struct span list = span_of(contents.data, span_find(contents, '\0'));
 	struct arena arena = ARENA_INIT;
 	struct txn_plan plan;
 	int r = txn_plan_read(&plan, text, &arena, NULL);
@@ -102,7 +103,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		else
 			check_lines(&plan, i, text);
 		if (plan.parts[i].list_file != NULL)
-			r = txn_plan_expand(&plan, i, contents, &arena, NULL);
+			r = txn_plan_expand(&plan, i, list, &arena, NULL);
 	}
 	if (r == 0)
 		check_encoding(&plan, &arena);
