@@ -137,7 +137,8 @@ load ../../lib/batch
 
 @test "each: stored output is masked" {
 	API_TOKEN=t0ken-1234567 once each b -c 'echo "$1 $API_TOKEN" >&2' <<<a
-	assert_equal "$(once show b/a 2>&1)" 'a *************'
+	assert_equal "$(once show b/a 2>&1)" 'a *************
+once: warning: b/a: the stored output is truncated or masked'
 }
 
 @test "each: a changed command or variable runs nothing, unless --diverge excuses it" {
