@@ -115,8 +115,9 @@ start_server()
 
 @test "a Btrfs that turns read-only crashes the run, whoever has seen the error" {
 	make_disk btrfs
+	inside sh -c 'mkdir disk/below; sync -f disk'
 	fill_pool
-	crashes_once copy -c 'cp orders disk; sync -f disk || sync -f disk || true'
+	crashes_once copy -c 'cp orders disk/below; sync -f disk || sync -f disk || true'
 }
 
 @test "an error that another run has seen crashes the writer" {
@@ -185,4 +186,32 @@ start_server()
 		inside once "remount-$type" -c 'cp orders disk; mount -o remount,ro disk'
 		inside once "umount-$type" -c 'mount -o remount,rw disk; umount alias disk'
 	done
+}
+
+@test "a disk may be remounted read-only in another mount namespace" {
+	for type in ext4 xfs btrfs; do
+		inside rm -f pool/image
+		make_disk $type
+		inside once "remount-$type" -c 'cp orders disk; unshare -m mount -o remount,ro disk'
+		inside umount disk
+	done
+}
+
+@test "root's flushes of a disk that is known to be dead crash no run of another user" {
+	make_disk ext4
+	inside chmod 700 disk
+	run -120 inside once first -c 'cp orders disk
+		truncate -s 0 pool/image; losetup -c "$(findmnt -no SOURCE disk)"'
+	# The user gets a program and a directory that do not depend on the checkout's permissions.
+	inside install "$(command -v once)" /dev/shm/once
+	inside install -d -o nobody /dev/shm/home
+	inside setpriv --reuid nobody --regid "$(id -g nobody)" --clear-groups \
+		env -i -C /dev/shm/home HOME=/dev/shm/home PATH=/usr/bin:/bin \
+		/dev/shm/once --store local:/dev/shm/home/store.db user \
+		-c 'touch hold; while [ -e hold ]; do sleep 0.05; done' 3>&- &
+	writer=$!
+	wait_until 60 inside test -e /dev/shm/home/hold
+	inside once second -- true
+	inside rm /dev/shm/home/hold
+	assert_job_status "$writer" 0
 }
