@@ -5,7 +5,7 @@
  *	holdfast-UID-MAJOR:MINOR.errors		its size is the count
  *	holdfast-UID-MAJOR:MINOR.dead		exists while every flush fails
  *
- * Anyone can create files there, so a file counts only if it belongs to the user that it names.
+ * Anyone can create files there, so a file counts only if it belongs to this user or to root.
  */
 #include "process/flush_errors.h"
 
@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "os/fd.h"
+#include "os/trust.h"
 
 #include "base/banned.h"
 
@@ -33,9 +34,9 @@ static struct record_path path_of(uid_t user, uint64_t device, const char *suffi
 	return path;
 }
 
-static bool is_record_of(const struct stat *st, uid_t user)
+static bool is_record(const struct stat *st)
 {
-	return S_ISREG(st->st_mode) && st->st_uid == user && st->st_nlink == 1;
+	return S_ISREG(st->st_mode) && trust_has_owner(st) && st->st_nlink == 1;
 }
 
 /* Return the size of a user's record, or 0 if there is none. */
@@ -44,7 +45,7 @@ static uint64_t size_of(uid_t user, uint64_t device, const char *suffix)
 	const struct record_path path = path_of(user, device, suffix);
 	struct stat st;
 
-	return lstat(path.text, &st) == 0 && is_record_of(&st, user) ? (uint64_t)st.st_size : 0;
+	return lstat(path.text, &st) == 0 && is_record(&st) ? (uint64_t)st.st_size : 0;
 }
 
 /* Enlarge this user's record, which may be new. A hole takes no space, even if /dev/shm is full. */
@@ -54,7 +55,7 @@ static void enlarge(uint64_t device, const char *suffix)
 	const int fd = fd_open(path.text, O_WRONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK, 0600);
 	struct stat st;
 
-	if (fd >= 0 && fd_stat(fd, &st) == 0 && is_record_of(&st, geteuid()))
+	if (fd >= 0 && fd_stat(fd, &st) == 0 && is_record(&st))
 		(void)!ftruncate(fd, st.st_size + 1); /* this flush reports the error anyway */
 	fd_release(fd);
 }
