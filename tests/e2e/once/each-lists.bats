@@ -93,11 +93,18 @@ refuses()
 	once each b -- echo <items | cmp - items
 }
 
-@test "lines: the hinted -0 finishes a batch that began with padded lines" {
-	once 'b/ 1' -- act ' 1'
-	printf ' %s\n' 1 2 >items
-	run -65 once each b -- act <items
-	assert_output_has "through tr '\\n' '\\0', and add -0"
-	tr '\n' '\0' <items | once each -0 b -- act
-	assert_file_is effects $' 1\n 2'
+@test "lines: the hinted -0 finishes a batch that began with padded lines, however they were saved" {
+	local list filter
+
+	printf ' %s\n' 1 2 >plain
+	printf '\xef\xbb\xbf 1\r\n \t\r\n\r\n 2\r\n' >windows
+	iconv -f UTF-8 -t UTF-16LE <windows >wide
+	for list in plain windows wide; do
+		rm -f effects
+		once "$list/ 1" -- act ' 1'
+		run -65 once each "$list" -- act <"$list"
+		filter=${output#*pass the list through }
+		eval "${filter%, and add -0}" <"$list" | once each -0 "$list" -- act
+		assert_file_is effects $' 1\n 2'
+	done
 }

@@ -77,52 +77,62 @@ static struct span last_character(struct span text)
 	return span_from(text, text.len - 1);
 }
 
-/* The message omits the line, which may have a password. */
-static int refuse_line(uint64_t number, const char *problem, const char *remedy, struct err *err)
+/*
+ * The message omits the line, which may have a password. The filter must drop all that split_lines
+ * drops, because -0 keeps it, and done items would then run again under new keys.
+ */
+static int refuse_line(uint64_t number, enum text_encoding encoding, const char *problem,
+		       const char *remedy, struct err *err)
 {
 	return err_set_hinted(err, -EBADMSG, ERR_TEXT("line %" PRIu64 " %s", number, problem),
 			      "%s; a corrected line is a new item, and runs again; to finish a "
 			      "batch that began with such lines, or to keep them, pass the list "
-			      "through tr '\\n' '\\0', and add -0",
-			      remedy);
+			      "through %ssed 's/^\\xef\\xbb\\xbf//; s/\\r*$//; /^\\s*$/d' | "
+			      "tr '\\n' '\\0', and add -0",
+			      remedy, encoding == TEXT_BYTES ? "" : "iconv -f UTF-16 -t UTF-8 | ");
 }
 
 /*
  * Refuse a line that is unfit to be a key. Padding changes when another row gets wider, and every
  * item would then run again. Trimming it would do the same to a batch that began with it.
  */
-static int check_line(struct span line, uint64_t number, struct err *err)
+static int check_line(struct span line, uint64_t number, enum text_encoding encoding,
+		      struct err *err)
 {
 	const char *first = name_padding(line), *last = name_padding(last_character(line));
 
 	if (first != NULL || last != NULL)
-		return refuse_line(number,
+		return refuse_line(number, encoding,
 				   first != NULL ? ERR_TEXT("starts with %s", first)
 						 : ERR_TEXT("ends with %s", last),
 				   "remove that padding (psql omits it with -At)", err);
 	if (line.data[0] == '#')
-		return refuse_line(number, "starts with #",
+		return refuse_line(number, encoding, "starts with #",
 				   "a list has no comments; remove them, as with grep -v '^#'",
 				   err);
 	if (strstr(line.data, "://") != NULL && redact_has_password(line.data))
-		return refuse_line(number, "has a URL with a password, which would be stored",
-				   "let the command read the password from a file or a variable",
-				   err);
+		return refuse_line(
+			number, encoding, "has a URL with a password, which would be stored",
+			"let the command read the password from a file or a variable", err);
 	return 0;
 }
 
 static int split_lines(struct item_list *list, const char *prefix, struct err *err)
 {
-	int r = text_decode(&list->input, err);
-	struct text_lines lines = text_lines_of(buf_span(&list->input));
+	enum text_encoding encoding = TEXT_BYTES;
+	int r = text_detect(buf_span(&list->input), &encoding, err);
+	struct text_lines lines;
 	struct span line;
 	size_t cap = 0;
 
+	if (r == 0)
+		r = text_decode(&list->input, err);
+	lines = text_lines_of(buf_span(&list->input));
 	while (r == 0 && text_lines_next(&lines, &line)) {
 		if (span_trim(line).len == 0)
 			continue;
 		add_item(list, &cap, line, prefix); /* this also terminates the line */
-		r = check_line(line, lines.number, err);
+		r = check_line(line, lines.number, encoding, err);
 	}
 	return r;
 }
