@@ -60,10 +60,17 @@ refuses()
 	for form in ::: :::: :::+; do
 		refuses 64 a 'give the items on standard input' -- act "$form" x y
 	done
-	refuses 64 a 'write "${1%.*}" for it' -c 'mv "$1" {.}.old'
 	for form in '{/}' '{//}' '{/.}' '{}.gz' 'out/{}' '"old-{}"' '{}-old' '{}_2'; do
 		refuses 64 a 'is not replaced in the text of -c' -c "act \"\$1\" >$form"
 	done
+}
+
+@test "placeholders: the hinted argument of -c keeps files without an extension apart" {
+	refuses 64 a "as in: -c 'COMMAND \"\$1\" \"\$2\"' {.}" -c 'mv "$1" {.}.old'
+	refuses 65 $'a.png\na.gif' 'the same {.}' -c 'act "$1" "$2"' {.}
+	touch a b
+	printf '%s\n' ./a ./b | once each b -c 'mv "$1" "$2".old' {.}
+	assert_equal "$(echo ./*.old)" './a.old ./b.old'
 }
 
 @test "placeholders: other braces are text" {

@@ -179,7 +179,14 @@ static int check_word(const char *word, enum word_kind kind, struct err *err)
 			return -EINVAL;
 		if (kind == ARGUMENT || p == NO_PLACEHOLDER)
 			continue;
-		if (kind == PROBE_TEXT || p != WHOLE_ITEM || is_joined(word, (size_t)(at - word)))
+		/* Unlike ${1%.*}, an argument is right for ./a, and is checked for collisions. */
+		if (kind == COMMAND_TEXT && p != WHOLE_ITEM)
+			return err_set_hinted(
+				err, -EINVAL,
+				ERR_TEXT("%s is not replaced in the text of -c", forms[p].text),
+				"pass it as an argument, as in: -c 'COMMAND \"$1\" \"$2\"' %s",
+				forms[p].text);
+		if (kind == PROBE_TEXT || is_joined(word, (size_t)(at - word)))
 			return err_set_hinted(err, -EINVAL,
 					      ERR_TEXT("%s is not replaced in the text of %s",
 						       forms[p].text,
