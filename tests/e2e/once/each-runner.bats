@@ -286,6 +286,16 @@ load ../../lib/batch
 	effects_are b a c
 }
 
+@test "each: a rollout starts nothing while a failure awaits its retry elsewhere" {
+	touch a.fail
+	start_each a --retries 1 --retry-delay 1h
+	wait_until 60 grep -q 'retry 1 of 1' errors
+	each 75 'a b' --max-failures 1 --wait 0
+	kill -TERM "$run_pid"
+	assert_job_status "$run_pid" 143
+	items_are a:failed
+}
+
 # --- Live output.
 
 @test "each: with one job, a log gets the output as it is written" {

@@ -218,7 +218,7 @@ static void collect(struct batch_loop *l, struct item_job *job)
 	}
 	if (b->failures_max != 0 && l->failure_streak >= b->failures_max)
 		stop_for_failures(l);
-	rollout_note(&l->rollout, item, job->call.run.record.attempt, clock_now_ms());
+	rollout_note(&l->rollout, item, &job->call.run.record, clock_now_ms());
 	job_end(job);
 }
 

@@ -50,10 +50,12 @@ struct batch_item *rollout_next(struct rollout *r, uint64_t now_ms)
 	}
 }
 
-void rollout_note(struct rollout *r, const struct batch_item *item, uint64_t attempt,
-		  uint64_t now_ms)
+void rollout_note(struct rollout *r, const struct batch_item *item,
+		  const struct request_record *record, uint64_t now_ms)
 {
-	const bool is_first_attempt = item->state == ITEM_RUNNING && attempt <= 1;
+	/* Before a retry, the record still counts as running, but has the status of the failure. */
+	const bool is_first_attempt =
+		item->state == ITEM_RUNNING && record->attempt <= 1 && record->code == 0;
 
 	if (r->list == nullptr)
 		return;

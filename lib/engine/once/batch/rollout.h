@@ -3,7 +3,7 @@
  * that has failed or crashed has succeeded. Otherwise, each repeated call would break one more host.
  *
  * Such an item is an *obstacle*. So is an item that runs elsewhere, unless its record shows that
- * this is its first attempt.
+ * its first attempt is still running.
  */
 #ifndef ENGINE_ONCE_BATCH_ROLLOUT_H
 #define ENGINE_ONCE_BATCH_ROLLOUT_H
@@ -27,9 +27,9 @@ void rollout_release(struct rollout *r);
 /* Return the next obstacle that is due, or NULL if there is none now. */
 struct batch_item *rollout_next(struct rollout *r, uint64_t now_ms);
 
-/* Note the state of an item after its job. attempt is the number in its record. */
-void rollout_note(struct rollout *r, const struct batch_item *item, uint64_t attempt,
-		  uint64_t now_ms);
+/* Note the state of an item after its job, and the record that the job has last seen. */
+void rollout_note(struct rollout *r, const struct batch_item *item,
+		  const struct request_record *record, uint64_t now_ms);
 
 /* Return whether an item is an obstacle. */
 bool rollout_awaits(const struct rollout *r, const struct batch_item *item);
