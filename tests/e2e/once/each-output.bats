@@ -39,6 +39,17 @@ load ../../lib/batch
 	assert_equal "$(once show appended/a)" a
 }
 
+@test "slow reader: output that SIGTERM has cut off does not count as printed" {
+	mkfifo pipe
+	exec {reader}<>pipe
+	once each b -- seq <<<300000 >pipe 2>errors 3>&- &
+	wait_until 60 items_are 300000:done
+	kill -TERM $!
+	assert_job_status $! 143
+	exec {reader}>&-
+	grep '^hint: an item is done, but its output is lost' errors
+}
+
 @test "standard error: a success keeps its last 4K, and a failure keeps more" {
 	printf '%s\n' true false | once each b -c 'seq 10000 >&2; "$1"' 2>errors && false
 	assert_equal "$(grep -c '^1$' errors)" 2

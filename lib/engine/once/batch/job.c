@@ -399,14 +399,15 @@ static void report_end(struct item_job *job)
 	set_item_state(job, state);
 }
 
-/* Note what has become of the standard output of a success. */
-static void note_delivery(const struct item_job *job)
+/* Note what has become of the standard output of a success. A signal may have cut it off. */
+static void note_delivery(const struct item_job *job, bool is_cut_off)
 {
 	const enum batch_sink sink = job->pool->places.output->sink;
 	struct batch_item *item = job->item;
 
 	item->is_cut = (job->call.run.record.cut & REQUEST_OUT_CUT) != 0;
-	if (job->spool.hold_error < 0 || job->spool.write_error < 0)
+	if (job->spool.hold_error < 0 || job->spool.write_error < 0 ||
+	    (is_cut_off && sink == SINK_DATA))
 		item->delivery = DELIVERY_FAILED;
 	else if (item->is_cut && (sink == SINK_DATA || sink == SINK_EMPTIED_LOG))
 		item->delivery = DELIVERY_ONLY_COPY;
@@ -443,7 +444,7 @@ static bool deliver(struct item_job *job)
 		job_pool_fail(pool, command_report_errno(job->command.name, "cannot write output",
 							 spool->write_error));
 	if (has_succeeded(job))
-		note_delivery(job);
+		note_delivery(job, /* is_cut_off */ fd == STDOUT_FILENO);
 	spool_reset(spool);
 	return true;
 }
