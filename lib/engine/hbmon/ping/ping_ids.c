@@ -24,6 +24,20 @@ struct ping_ids {
 	struct map names; /* from the name of a job to its ping-post-only */
 };
 
+void ping_ids_format_uuid(uint8_t bytes[static PING_IDS_UUID_BINARY_BYTES],
+			  char out[static PING_IDS_UUID_BYTES])
+{
+	bytes[6] = (uint8_t)((bytes[6] & 0x0f) | 0x40);
+	bytes[8] = (uint8_t)((bytes[8] & 0x3f) | 0x80);
+	/* The hexadecimal digits form groups of 8, 4, 4, 4 and 12. */
+	for (size_t i = 0; i < PING_IDS_UUID_BINARY_BYTES; i++) {
+		if (i == 4 || i == 6 || i == 8 || i == 10)
+			*out++ = '-';
+		hex_encode(span_of(&bytes[i], 1), out);
+		out += 2;
+	}
+}
+
 void ping_ids_derive(struct hmac *monitor_key, struct span name,
 		     char out[static PING_IDS_UUID_BYTES])
 {
@@ -32,16 +46,8 @@ void ping_ids_derive(struct hmac *monitor_key, struct span name,
 	hmac_add(monitor_key, SPAN_LITERAL("hbmon ping "));
 	hmac_add(monitor_key, name);
 	hmac_end(monitor_key, sum);
-	/* Some clients accept only UUIDs of version 4 (RFC 9562), which leaves 122 secret bits. */
-	sum[6] = (uint8_t)((sum[6] & 0x0f) | 0x40);
-	sum[8] = (uint8_t)((sum[8] & 0x3f) | 0x80);
-	/* Format 16 bytes as hexadecimal digits, in groups of 8, 4, 4, 4 and 12. */
-	for (size_t i = 0; i < 16; i++) {
-		if (i == 4 || i == 6 || i == 8 || i == 10)
-			*out++ = '-';
-		hex_encode(span_of(&sum[i], 1), out);
-		out += 2;
-	}
+	/* Some clients accept only UUIDs of version 4, which leaves 122 secret bits. */
+	ping_ids_format_uuid(sum, out);
 }
 
 static struct span hash_id(struct ping_ids *ids, struct span id, uint8_t sum[static HMAC_BYTES])

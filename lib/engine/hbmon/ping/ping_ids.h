@@ -14,11 +14,16 @@
 #include "daemon/config_sections.h"
 
 enum {
+	PING_IDS_UUID_BINARY_BYTES = 16,
 	PING_IDS_UUID_BYTES = 36,
 	PING_IDS_BYTES_MIN = 22 /* of a ping-id: 128 bits in base64 */
 };
 
 struct ping_ids;
+
+/* Make `bytes` a UUID of version 4 (RFC 9562), and write its text, without a NUL. */
+void ping_ids_format_uuid(uint8_t bytes[static PING_IDS_UUID_BINARY_BYTES],
+			  char out[static PING_IDS_UUID_BYTES]);
 
 /* Write the derived ID of a job, without a NUL. It reveals nothing about the job's sender key. */
 void ping_ids_derive(struct hmac *monitor_key, struct span name,

@@ -8,7 +8,6 @@
 #include "engine/hbmon/sender/ping_client.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/backoff.h"
@@ -17,6 +16,7 @@
 #include "base/url.h"
 #include "engine/hbmon/job/job_outputs.h"
 #include "engine/hbmon/key_files.h"
+#include "engine/hbmon/ping/ping_ids.h"
 #include "net/http/http_loop.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -42,7 +42,7 @@ struct ping_client {
 	struct http_exchange *exchange; /* NULL between requests */
 	struct loop_timer *timer; /* starts the next attempt, or gives up on a late start */
 	const char *url;
-	char run_id[sizeof("00000000-0000-4000-8000-000000000000")];
+	char run_id[PING_IDS_UUID_BYTES + 1]; /* joins the end of a run to its start */
 	enum report report; /* the one that is being sent, or is next */
 	unsigned attempts; /* of that report */
 	struct buf response; /* the start of its body */
@@ -88,22 +88,6 @@ int ping_client_read_url(const char *path, char **out, struct err *err)
 		*out = mem_copy(url.data, url.len);
 	buf_release(&text);
 	return r;
-}
-
-/* Write a random UUID (RFC 9562, version 4), which joins the end of a run to its start. */
-static void choose_run_id(struct ping_client *c)
-{
-	uint8_t b[16];
-
-	random_fill(b, sizeof(b));
-	b[6] = (b[6] & 0x0f) | 0x40;
-	b[8] = (b[8] & 0x3f) | 0x80;
-	for (size_t i = 0, used = 0; i < sizeof(b); i++) {
-		const bool starts_group = i == 4 || i == 6 || i == 8 || i == 10;
-
-		used += (size_t)snprintf(c->run_id + used, sizeof(c->run_id) - used, "%s%02x",
-					 starts_group ? "-" : "", b[i]);
-	}
 }
 
 /* Append the URL of the current report. It keeps the user's query, such as create=1. */
@@ -228,6 +212,7 @@ static void on_timer(void *arg)
 struct ping_client *ping_client_start(struct loop *loop, const char *url)
 {
 	struct ping_client *c = mem_zalloc(1, sizeof(*c));
+	uint8_t run_id[PING_IDS_UUID_BINARY_BYTES];
 
 	c->loop = loop;
 	c->url = url;
@@ -235,7 +220,8 @@ struct ping_client *ping_client_start(struct loop *loop, const char *url)
 	buf_init(&c->response, sizeof("OK (rate limited)"));
 	for (size_t i = 0; i < REPORTS; i++)
 		(void)err_set(&c->failures[i], 0, "interrupted");
-	choose_run_id(c);
+	random_fill(run_id, sizeof(run_id));
+	ping_ids_format_uuid(run_id, c->run_id);
 	send_report(c);
 	return c;
 }
