@@ -127,6 +127,18 @@ warns()
 	XDG_CONFIG_HOME=$PWD warns 'a ping URL belongs to one job' backup
 }
 
+@test "hbmon send: refuses a ping URL without printing it" {
+	local url
+
+	url=http://127.0.0.1:$(free_port)/s3cret
+	run -64 hbmon send "$url"
+	assert_output_has 'hbmon run --to URL'
+	[[ $output != *s3cret* ]]
+	run -3 hbmon send "$url" -- sh -c 'exit 3'
+	assert_output_has 'hbmon run --to URL'
+	[[ $output != *s3cret* ]]
+}
+
 @test "hbmon run: a report that the server refuses or ignores gives a warning" {
 	record
 	for row in '200 OK (not found)|knows no check' '200 OK (rate limited)|rate limit' \

@@ -424,6 +424,11 @@ int target_parse_monitors(struct local_sender *s, const char *list, struct err *
 
 	while (span_cut(&rest, ',', &entry)) {
 		entry = span_trim(entry);
+		if (span_find(entry, '/') < entry.len) { /* a ping URL is a secret */
+			r = err_set_hinted(err, -EINVAL, "expected HOST or HOST:PORT, not a URL",
+					   "to report a job to a ping URL, use hbmon run --to URL");
+			continue;
+		}
 		if (!complete_address(entry, text)) {
 			(void)err_set(err, 0, "invalid address; expected HOST or HOST:PORT");
 		} else if (address_parse(span_str(text), &to) && !target_is_allowed(s, &to)) {
