@@ -110,13 +110,16 @@ static struct span login(void)
 /*
  * Return the answer to an authentication plugin. For an unknown user, MariaDB pretends that it has
  * the plugin of some other account. ed25519 counts a signature of the wrong size as a host's error.
+ * parsec counts any wrong signature, but asks for one only if this answer is empty.
  */
 static struct span empty_password(struct span request)
 {
 	static constexpr char signature[64] = {};
-	const bool is_ed25519 = span_starts(span_from(request, 1), SPAN_LITERAL("client_ed25519"));
+	const struct span plugin = span_from(request, 1);
+	const bool uses_signature = span_starts(plugin, SPAN_LITERAL("client_ed25519")) ||
+				    span_starts(plugin, SPAN_LITERAL("parsec"));
 
-	return span_of(signature, is_ed25519 ? sizeof(signature) : 0);
+	return span_of(signature, uses_signature ? sizeof(signature) : 0);
 }
 
 static enum probe_verdict conclude(enum probe_verdict verdict, struct err *detail)
