@@ -193,6 +193,19 @@ check_recovery()
 }
 
 # bats test_tags=ci
+@test "store loss: recovery names a transaction even before it is due for takeover" {
+	any_store_start postgres
+	DIE_BEFORE='PREPARE TRANS' LD_PRELOAD=$PWD/die_at.so \
+		run -137 tpc-coord run --store "$HOLDFAST_STORE" --log A --id long --timeout 1h plan
+	expect 75 recover --log B
+	[[ $stderr != *accept-loss* ]]
+	back_up
+	restore
+	expect 75 recover --log B
+	assert_stderr_has 'long commit'
+}
+
+# bats test_tags=ci
 @test "store loss: a transaction that only its log knows waits, and can be decided in the store" {
 	any_store_start redis
 	back_up

@@ -16,6 +16,7 @@
 #include "base/redact.h"
 #include "base/shell_quote.h"
 #include "client/open/store_open.h"
+#include "client/store_loss.h"
 #include "client/store_trace.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -189,6 +190,11 @@ struct decision_store *decision_stores_open(struct decision_stores *all, const c
 const char *decision_store_url(const struct decision_store *s)
 {
 	return s->public_url;
+}
+
+bool decision_store_has_loss(const struct decision_store *s)
+{
+	return store_loss_is_pending(s->store);
 }
 
 void decision_store_ask_operator(const char *url, struct span gid, struct err *err)

@@ -63,6 +63,9 @@ struct decision_store *decision_stores_open(struct decision_stores *all, const c
 /* Return the URL without any password, as a transaction's description records it. */
 const char *decision_store_url(const struct decision_store *s);
 
+/* Return whether the last reply showed a pending loss. No request may be running. */
+bool decision_store_has_loss(const struct decision_store *s);
+
 /* Say in err why a transaction awaits an operator (struct decision_record), and what to do. */
 void decision_store_ask_operator(const char *url, struct span gid, struct err *err);
 

@@ -34,6 +34,7 @@ struct host_takeover {
 	struct tree ids;
 	size_t failures, mixed, not_due;
 	uint64_t last_due_ms; /* of the transactions that are not due */
+	const char *lost_store_url; /* NULL unless a loss was pending at the start */
 };
 
 /* Return the log of this coordinator if it is open in this process, or NULL. */
@@ -111,6 +112,23 @@ static void collect_transaction(void *arg, struct span id, struct span descripti
 }
 
 /*
+ * Count a transaction whose coordinator may still be alive. After a loss, name it too, because the
+ * operator must judge it before accepting the loss, whether or not it is due by then.
+ */
+static void postpone(struct host_takeover *t, const struct txn_description *d)
+{
+	struct err err;
+
+	t->not_due++;
+	if (d->takeover_ms > t->last_due_ms)
+		t->last_due_ms = d->takeover_ms;
+	if (t->lost_store_url == NULL || d->is_dry_run)
+		return;
+	decision_store_ask_operator(t->lost_store_url, d->gid, &err);
+	log_warning_cause(&err, "%.*s: the store", (int)d->gid.len, d->gid.data);
+}
+
+/*
  * Start recovering a transaction, or only count it if its coordinator may still be alive. Return
  * false if it is unreadable, or is due but cannot be recovered.
  */
@@ -139,9 +157,7 @@ static bool take_over(struct host_takeover *takeover, struct adopted_transaction
 	 */
 	if (own_log == NULL && takeover->options.only_id == NULL &&
 	    known.description.takeover_ms > clock_wall_ms()) {
-		takeover->not_due++;
-		if (known.description.takeover_ms > takeover->last_due_ms)
-			takeover->last_due_ms = known.description.takeover_ms;
+		postpone(takeover, &known.description);
 		return true;
 	}
 	if (!can_finish(&known.description))
@@ -174,6 +190,8 @@ struct host_takeover *host_takeover_start(const struct host_takeover_options *op
 	    decision_store_count_mixed(store, &t->mixed, &err) < 0) {
 		log_error_cause(&err, "%s", redact_address(span_str(options->store)).text);
 		t->failures++;
+	} else if (decision_store_has_loss(store)) {
+		t->lost_store_url = decision_store_url(store);
 	}
 	for (struct adopted_transaction *one = t->first; one != NULL; one = one->next)
 		if (!take_over(t, one))
