@@ -1,6 +1,5 @@
 /*
- * Implements the server and the client of a daemon's control socket. See unix(7) for the passing of
- * descriptors.
+ * Implements the server and the client of a daemon's control socket.
  */
 #include "daemon/control.h"
 
@@ -20,6 +19,7 @@
 #include "net/socket.h"
 #include "net/unix_socket.h"
 #include "os/fd.h"
+#include "os/fd_passing.h"
 
 #include "base/banned.h"
 
@@ -47,24 +47,6 @@ struct control_server {
 	struct control_connection *connections; /* newest first */
 	size_t count;
 };
-
-/* The first byte of a reply, which is the version and may carry a descriptor. */
-struct fd_message {
-	struct msghdr header;
-	struct iovec part;
-	char byte;
-	alignas(struct cmsghdr) char ancillary[CMSG_SPACE(sizeof(int))];
-};
-
-static void init_fd_message(struct fd_message *m)
-{
-	*m = (struct fd_message){ .header = { .msg_iov = &m->part,
-					      .msg_iovlen = 1,
-					      .msg_control = m->ancillary,
-					      .msg_controllen = sizeof(m->ancillary) },
-				  .part = { .iov_base = &m->byte, .iov_len = 1 },
-				  .byte = version };
-}
 
 typedef int64_t read_fn(int fd, void *bytes, size_t size);
 
@@ -311,15 +293,11 @@ void control_audit_admin(const struct control_connection *c, const char *what, c
 
 void control_reply_file(struct control_connection *c, int fd)
 {
-	const struct cmsghdr head = { .cmsg_len = CMSG_LEN(sizeof(fd)),
-				      .cmsg_level = SOL_SOCKET,
-				      .cmsg_type = SCM_RIGHTS };
-	struct fd_message m;
+	const struct passed_fds passed = { .fds = { fd }, .count = 1 };
+	char byte = version;
 
-	init_fd_message(&m);
-	memcpy(m.ancillary, &head, sizeof(head));
-	memcpy(m.ancillary + CMSG_LEN(0), &fd, sizeof(fd));
-	(void)sendmsg(c->fd, &m.header, MSG_NOSIGNAL | MSG_DONTWAIT); /* the client may have gone */
+	/* The client may have gone. */
+	(void)fd_passing_send(c->fd, &(struct iovec){ &byte, 1 }, 1, &passed, MSG_DONTWAIT);
 	close_connection(c);
 }
 
@@ -367,25 +345,20 @@ static int send_all(int fd, struct span bytes)
  */
 static int receive_reply(int fd, struct buf *reply, struct err *err)
 {
-	const struct cmsghdr *head;
-	struct fd_message m;
-	ssize_t n;
+	struct passed_fds passed;
+	uint8_t byte;
+	const int64_t n = fd_passing_receive(fd, &byte, 1, &passed);
 	int file, r;
 
-	init_fd_message(&m);
-	do
-		n = recvmsg(fd, &m.header, MSG_CMSG_CLOEXEC);
-	while (n < 0 && errno == EINTR);
 	if (n <= 0)
-		return n == 0 ? -ECONNRESET : -errno;
-	if ((m.header.msg_flags & MSG_CTRUNC) != 0)
-		return -EMFILE; /* the descriptor could not be received */
-	head = CMSG_FIRSTHDR(&m.header);
-	r = version_check("control", (uint8_t)m.byte, version, err);
+		return n == 0 ? -ECONNRESET : (int)n;
+	if (passed.is_cut)
+		return -EMFILE;
+	r = version_check("control", byte, version, err);
 	/* Without a descriptor, the reply is on the socket. */
-	if (head == NULL || head->cmsg_type != SCM_RIGHTS)
+	if (passed.count == 0)
 		return r < 0 ? r : read_to_end(fd_read, fd, reply);
-	memcpy(&file, CMSG_DATA(head), sizeof(file));
+	file = passed.fds[0];
 	if (r == 0)
 		r = lseek(file, 0, SEEK_SET) < 0 ? -errno : read_to_end(fd_read, file, reply);
 	fd_release(file);

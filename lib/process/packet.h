@@ -6,13 +6,11 @@
 #define PROCESS_PACKET_H
 
 #include "base/buf.h"
-
-constexpr size_t PACKET_FDS_MAX = 2;
+#include "os/fd_passing.h"
 
 struct process_packet {
 	struct buf bytes;
-	int fds[PACKET_FDS_MAX];
-	size_t fd_count;
+	struct passed_fds passed;
 };
 
 #define PACKET_INIT { .bytes = BUF_INIT(SIZE_MAX / 2) }

@@ -35,7 +35,8 @@ void job_release(struct item_job *job)
 	spool_reset(&job->spool);
 }
 
-void job_pool_fail(struct job_pool *pool, enum exit_code code)
+/* Stop the batch because of a failure that has been logged. */
+static void job_pool_fail(struct job_pool *pool, enum exit_code code)
 {
 	if (pool->error == EXIT_YES)
 		pool->error = code;

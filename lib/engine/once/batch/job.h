@@ -103,7 +103,4 @@ void job_note_flush(struct item_job *job, bool is_confirmed);
 /* Free a job that is over. */
 void job_end(struct item_job *job);
 
-/* Stop the batch because of a failure that has been logged. */
-void job_pool_fail(struct job_pool *pool, enum exit_code code);
-
 #endif

@@ -49,7 +49,9 @@ void spool_add(struct spool *s, int stream, struct span bytes)
 		held->size += bytes.len;
 }
 
-int64_t spool_read(const struct spool *s, int stream, uint64_t offset, void *bytes, size_t size)
+/* Copy held bytes from an offset. Return their number, 0 at the end, or a negative errno. */
+static int64_t read_held(const struct spool *s, int stream, uint64_t offset, void *bytes,
+			 size_t size)
 {
 	const struct spool_stream *held = &s->streams[stream - STDOUT_FILENO];
 	int64_t n;
@@ -71,7 +73,7 @@ void spool_pack(const struct spool *s, struct process_packet *p)
 	for (size_t i = 0; i < ARRAY_COUNT(s->streams); i++) {
 		packet_add_bytes(p, buf_span(&s->streams[i].start));
 		if (s->streams[i].fd >= 0)
-			p->fds[p->fd_count++] = s->streams[i].fd;
+			p->passed.fds[p->passed.count++] = s->streams[i].fd;
 	}
 }
 
@@ -87,7 +89,7 @@ void spool_unpack(struct spool *s, const struct process_packet *p, struct span *
 		buf_add(&held->start, packet_take_bytes(rest));
 		if (held->fd < 0)
 			continue;
-		held->fd = used_count < p->fd_count ? p->fds[used_count++] : -1;
+		held->fd = used_count < p->passed.count ? p->passed.fds[used_count++] : -1;
 		if (held->fd < 0) { /* the kernel has dropped the descriptor */
 			held->size = held->start.size;
 			s->hold_error = -EMFILE;
@@ -111,7 +113,7 @@ static int64_t send_piece(struct spool *s, int stream, struct shared_writer *wri
 {
 	struct spool_stream *held = &s->streams[stream - STDOUT_FILENO];
 	char piece[PIECE_BYTES];
-	int64_t n = spool_read(s, stream, held->sent, piece, sizeof(piece));
+	int64_t n = read_held(s, stream, held->sent, piece, sizeof(piece));
 
 	if (n <= 0)
 		return n;

@@ -26,10 +26,6 @@ void spool_init(struct spool *s);
 /* Append bytes that the command has written to stream 1 or 2. */
 void spool_add(struct spool *s, int stream, struct span bytes);
 
-/* Copy up to `size` bytes of stream 1 or 2. Return their count, 0 at the end, or -errno. */
-[[nodiscard]] int64_t spool_read(const struct spool *s, int stream, uint64_t offset, void *bytes,
-				 size_t size);
-
 /* Pass the output and the errors to an empty spool of another process, which gets the files too. */
 void spool_pack(const struct spool *s, struct process_packet *p);
 void spool_unpack(struct spool *s, const struct process_packet *p, struct span *rest);
