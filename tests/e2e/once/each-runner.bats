@@ -296,6 +296,19 @@ load ../../lib/batch
 	items_are a:failed
 }
 
+@test "each: a rollout stops when an item that it has passed fails elsewhere" {
+	touch a.hold a.fail b.hold
+	start_each a
+	await_held a
+	printf '%s\n' a b c | once each --max-failures 1 --wait 0 b -- act 2>second 3>&- &
+	await_held b
+	rm a.hold
+	assert_job_status "$run_pid" 1
+	rm b.hold
+	assert_job_status $! 1
+	items_are a:failed b:done
+}
+
 # --- Live output.
 
 @test "each: with one job, a log gets the output as it is written" {

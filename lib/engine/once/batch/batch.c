@@ -202,9 +202,11 @@ static void collect(struct batch_loop *l, struct item_job *job)
 	struct once_batch *b = l->batch;
 	struct batch_item *item = job->item;
 	const bool is_done = item->state == ITEM_DONE;
-	const bool is_awaited = l->round == ROUND_ELSEWHERE || rollout_awaits(&l->rollout, item);
+	bool is_awaited;
 
 	item->is_due = !job->has_run && job->is_item_open;
+	rollout_note(&l->rollout, item, &job->call.run.record, clock_now_ms());
+	is_awaited = l->round == ROUND_ELSEWHERE || rollout_awaits(&l->rollout, item);
 	if (item->state == ITEM_RUNNING && is_awaited && has_wait_expired(l))
 		item->is_due = false;
 	b->due_count += item->is_due ? 1 : 0;
@@ -218,7 +220,8 @@ static void collect(struct batch_loop *l, struct item_job *job)
 	}
 	if (b->failures_max != 0 && l->failure_streak >= b->failures_max)
 		stop_for_failures(l);
-	rollout_note(&l->rollout, item, &job->call.run.record, clock_now_ms());
+	if (job->has_run)
+		rollout_recheck(&l->rollout);
 	job_end(job);
 }
 

@@ -4,6 +4,7 @@
 #include "engine/once/batch/rollout.h"
 
 #include "base/mem.h"
+#include "base/num.h"
 
 #include "base/banned.h"
 
@@ -62,6 +63,23 @@ void rollout_note(struct rollout *r, const struct batch_item *item,
 	set_obstacle(r, item, is_unfinished(item) && !is_first_attempt);
 	if (item->is_due && rollout_awaits(r, item) && r->next_pass_ms == 0)
 		r->next_pass_ms = now_ms + PASS_PAUSE_MS;
+}
+
+void rollout_recheck(struct rollout *r)
+{
+	size_t left_count = r->list == nullptr ? 0 : r->list->state_counts[ITEM_RUNNING];
+
+	for (size_t i = 0; left_count > 0; i++) {
+		const struct batch_item *item = &r->list->items[i];
+
+		if (item->state != ITEM_RUNNING)
+			continue;
+		left_count--;
+		if (item->is_due) {
+			set_obstacle(r, item, true);
+			r->position = num_min(r->position, i);
+		}
+	}
 }
 
 bool rollout_awaits(const struct rollout *r, const struct batch_item *item)

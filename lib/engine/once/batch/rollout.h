@@ -31,6 +31,12 @@ struct batch_item *rollout_next(struct rollout *r, uint64_t now_ms);
 void rollout_note(struct rollout *r, const struct batch_item *item,
 		  const struct request_record *record, uint64_t now_ms);
 
+/*
+ * Make obstacles of the items that were running elsewhere, until they have been read again. Call
+ * this after running an item, because they may have failed meanwhile.
+ */
+void rollout_recheck(struct rollout *r);
+
 /* Return whether an item is an obstacle. */
 bool rollout_awaits(const struct rollout *r, const struct batch_item *item);
 
