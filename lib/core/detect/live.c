@@ -28,6 +28,11 @@ bool live_health_add(struct live_health *h, bool has_passed, uint64_t rise, uint
 	return true;
 }
 
+bool live_health_is_failing(const struct live_health *h)
+{
+	return h->state == LIVE_DROPPED && h->streak == 0;
+}
+
 bool live_schedule_add_round(struct live_schedule *s, bool has_changed, uint64_t now_ms)
 {
 	if (s->rounds_left > 0)

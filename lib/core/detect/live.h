@@ -33,6 +33,9 @@ struct live_health {
  */
 bool live_health_add(struct live_health *h, bool has_passed, uint64_t rise, uint64_t fall);
 
+/* Return whether the name is dropped, and has passed no check since its latest failure. */
+bool live_health_is_failing(const struct live_health *h);
+
 /* The schedule of a controller. Set the first three members, and zero the others. */
 struct live_schedule {
 	uint64_t every_ms; /* from the end of a successful run to its repetition */

@@ -94,6 +94,8 @@ start_process()
 @test "hbmon: --unless runs only after a failed check, and its failure lets the wait go on" {
 	touch ready
 	"${WAIT[@]}" --unless 'touch ran' ready
+	"${WAIT[@]}" --unless 'touch ran' --rise 3 ready
+	run -1 "${WAIT[@]}" --unless true --rise 3 ready absent
 	"${UNTIL[@]}" --unless 'touch ran' -- true
 	[ ! -e ran ]
 	echo input | "${WAIT[@]}" --unless 'cat; echo noise; touch first; false' first -- cat >out
