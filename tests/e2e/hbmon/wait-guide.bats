@@ -87,6 +87,7 @@ follow()
 	git rev-parse --verify origin/main
 }
 
+# bats test_tags=ci
 @test "wait guide: retries a fetch while the server is down, but not for a wrong repository" {
 	local line port waiter
 
