@@ -25,7 +25,7 @@ setup()
 
 teardown()
 {
-	rm -f hold
+	touch ended
 	[ ! -S socket ] || rpc drain unix:socket
 	[ -z "${holder:-}" ] || inside umount -q disk || :
 	end_jobs
@@ -69,8 +69,8 @@ crashes_once()
 # start_writer COMMAND...: run the script `writer` through a command, until it has written its file.
 start_writer()
 {
-	touch hold
-	echo 'cp orders disk; touch written; while [ -e hold ]; do sleep 0.05; done' >writer
+	write_await
+	echo 'cp orders disk; touch written; bash await released' >writer
 	inside "$@" 3>&- &
 	writer=$!
 	wait_until 60 test -e written
@@ -83,7 +83,7 @@ hide_error_from_writer()
 	run -120 inside env HOLDFAST_STORE="local:$PWD/other.db" once neighbor -- true
 	grow_pool
 	inside sync -f disk || inside sync -f disk
-	rm hold
+	echo >released
 }
 
 start_server()
@@ -205,13 +205,15 @@ start_server()
 	# The user gets a program and a directory that do not depend on the checkout's permissions.
 	inside install "$(command -v once)" /dev/shm/once
 	inside install -d -o nobody /dev/shm/home
+	write_await
+	inside install await /dev/shm/home
 	inside setpriv --reuid nobody --regid "$(id -g nobody)" --clear-groups \
 		env -i -C /dev/shm/home HOME=/dev/shm/home PATH=/usr/bin:/bin \
 		/dev/shm/once --store local:/dev/shm/home/store.db user \
-		-c 'touch hold; while [ -e hold ]; do sleep 0.05; done' 3>&- &
+		-c 'touch started; bash await released' 3>&- &
 	writer=$!
-	wait_until 60 inside test -e /dev/shm/home/hold
+	wait_until 60 inside test -e /dev/shm/home/started
 	inside once second -- true
-	inside rm /dev/shm/home/hold
+	inside sh -c 'echo >/dev/shm/home/released'
 	assert_job_status "$writer" 0
 }
