@@ -232,11 +232,11 @@ static void hint_for_lost(const struct once_batch *b, const struct batch_item *i
 			 command_for(b, "forget", item),
 			 HINT_PATH(output_dir_path(&b->output.directory, item->text, texts)));
 	else
-		log_hint(
-			"the work is done; if you do not need that output, %s; otherwise, and only "
-			"if a second run is harmless, add --output-dir DIR, and run for example: %s",
-			b->output.sink == SINK_DATA ? "add >&2" : "open the log with >>",
-			command_for(b, "forget", item));
+		log_hint("the work is done; if you do not need that output, %s; otherwise, and "
+			 "only if a second run is harmless, add --output-dir DIR, and run for "
+			 "example: %s",
+			 b->output.sink == SINK_DATA ? "add >&2" : "open the log with >>",
+			 command_for(b, "forget", item));
 }
 
 /* Give the remedy for the first obstacle that a repeated call would meet. */
@@ -256,12 +256,11 @@ static void give_hint(const struct once_batch *b)
 	if (counts[ITEM_CRASHED] > 0 && !command_options_allow_rerun(o))
 		hint_explain_status(first_in_state(b, ITEM_CRASHED)->code, o->limit_ms != 0);
 	if (counts[ITEM_CRASHED] > 0 && !command_options_allow_rerun(o))
-		log_hint(
-			"if a second run is harmless, add --on-crash rerun, and %s; otherwise, "
-			"check each crashed item: if it has taken effect, give only that item to "
-			"this call, with --on-crash ask:true >&2; if not, reverse any partial work, "
-			"and run for example: %s",
-			repeat, command_for(b, "forget", first_in_state(b, ITEM_CRASHED)));
+		log_hint("if a second run is harmless, add --on-crash rerun, and %s; otherwise, "
+			 "check each crashed item: if it has taken effect, give only that item to "
+			 "this call, with --on-crash ask:true >&2; if not, reverse any partial "
+			 "work, and run for example: %s",
+			 repeat, command_for(b, "forget", first_in_state(b, ITEM_CRASHED)));
 	else if (b->stop == BATCH_TOO_MANY_FAILURES && counts[ITEM_NEW] > 0)
 		log_hint("fix the cause, and %s; to go on despite failures, add --max-failures 0",
 			 repeat);

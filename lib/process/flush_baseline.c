@@ -39,7 +39,7 @@ static enum flush_disk_state state_of(const struct flush_table *t, const struct 
 							   : FLUSH_DISK_WRITABLE;
 }
 
-void flush_baseline_take(struct flush_baseline *b)
+void flush_baseline_refresh(struct flush_baseline *b)
 {
 	struct flush_table table;
 	const bool has_table = flush_table_read(&table) == 0;

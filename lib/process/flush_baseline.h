@@ -32,7 +32,7 @@ struct flush_baseline {
 };
 
 /* Replace *b with the present state, which is empty without /proc. See also flush_prepare. */
-void flush_baseline_take(struct flush_baseline *b);
+void flush_baseline_refresh(struct flush_baseline *b);
 
 /* Free the entries, and leave *b empty. */
 void flush_baseline_release(struct flush_baseline *b);

@@ -1,5 +1,6 @@
 /*
- * Reads the table of mounts for a flush (process/flush.h), and tells local file systems from others.
+ * Reads the table of mounts for a flush (process/flush.h), and tells local file systems from
+ * others.
  */
 #ifndef PROCESS_FLUSH_TABLE_H
 #define PROCESS_FLUSH_TABLE_H

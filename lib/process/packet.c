@@ -71,26 +71,26 @@ bool packet_receive(int socket, struct process_packet *p)
 	return false;
 }
 
-static struct span take(struct span *rest, size_t size)
+static struct span consume(struct span *rest, size_t size)
 {
-	const struct span taken = span_of(rest->data, size);
+	const struct span consumed = span_of(rest->data, size);
 
 	assert(size <= rest->len);
 	*rest = span_from(*rest, size);
-	return taken;
+	return consumed;
 }
 
-void packet_take(struct span *rest, void *out, size_t size)
+void packet_consume(struct span *rest, void *out, size_t size)
 {
-	memcpy(out, take(rest, size).data, size);
+	memcpy(out, consume(rest, size).data, size);
 }
 
-struct span packet_take_bytes(struct span *rest)
+struct span packet_consume_bytes(struct span *rest)
 {
 	size_t size;
 
-	packet_take(rest, &size, sizeof(size));
-	return take(rest, size);
+	packet_consume(rest, &size, sizeof(size));
+	return consume(rest, size);
 }
 
 char **packet_strings(const struct process_packet *p, size_t offset)

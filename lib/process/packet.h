@@ -35,8 +35,8 @@ void packet_add_bytes(struct process_packet *p, struct span bytes);
 [[nodiscard]] bool packet_receive(int socket, struct process_packet *p);
 
 /* Remove a value of a fixed size, or what packet_add_bytes has added, from the rest of a packet. */
-void packet_take(struct span *rest, void *out, size_t size);
-struct span packet_take_bytes(struct span *rest);
+void packet_consume(struct span *rest, void *out, size_t size);
+struct span packet_consume_bytes(struct span *rest);
 
 /* Return the strings from `offset` to the end, followed by NULL. Free the array with mem_free. */
 char **packet_strings(const struct process_packet *p, size_t offset);

@@ -209,7 +209,7 @@ sum=2c8b08da5ce60398e1f19af0e5dccc744df274b826abe585eaba68c525434806 # of src/a
 	assert_files
 }
 
-@test "ckcheck fetch --expect: a longer list may be local, and have Windows paths or the name of -o" {
+@test "ckcheck fetch --expect: a longer list may be local, with Windows paths or the name of -o" {
 	serve
 	cp src/a src/download
 	printf '%s  %s\r\n' "$sum" 'C:\dist\a' "$sum" tool "${sum/2/3}" b >SUMS

@@ -217,9 +217,11 @@ check_rows()
 }
 
 @test "runners: once try retries after its reader has exited only if nothing was written" {
+	# shellcheck disable=SC2034 # used through eval
 	local try=(once try --retries 1 --retry-delay 0 --retry-on 1-255 -c)
 
 	mkfifo pipe
+	# shellcheck disable=SC2094 # the reader exists only so that opening the writer cannot block
 	exec 5<>pipe 6>pipe 5<&-
 	run -1 eval '"${try[@]}" "echo >>silent; false" >&6'
 	run -141 eval '"${try[@]}" "echo >>loud; exec yes" >&6'

@@ -324,9 +324,10 @@ predicts_loss() {
 }
 
 @test "hashring node live: changes only between up and down" {
-	printf '%s\n' 'hashring 1' 'layout haproxy' 'node a:1 # first' 'node b:1 state=down weight=2' \
-		'node c:1 state=drain' 'node d:1 state=backup' 'node e:1 state=drain' \
-		'node f:1 state=backup' 'node g:1 state=down' 'node h:1' | tee ring >old
+	printf '%s\n' 'hashring 1' 'layout haproxy' 'node a:1 # first' \
+		'node b:1 state=down weight=2' 'node c:1 state=drain' 'node d:1 state=backup' \
+		'node e:1 state=drain' 'node f:1 state=backup' 'node g:1 state=down' 'node h:1' |
+		tee ring >old
 	printf '\xef\xbb\xbfb:1\r\n\n# comment\nc:1 # drained\nd:1\nh:1\nh:1' >list
 	hashring node --ring ring --dry-run live list
 	cmp ring old

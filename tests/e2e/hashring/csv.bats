@@ -88,7 +88,8 @@ setup() {
 @test "hashring: an empty line is skipped only if it lacks the key field" {
 	printf '1,a\n2,"b\n\nc"\n3,d\n' >clean
 	printf '\n1,a\n\r\n\n2,"b\n\nc"\n3,d\n\n' >spaced
-	hashring map --ring ring -t , -k 2 spaced | cmp - <(hashring map --ring ring -t , -k 2 clean)
+	hashring map --ring ring -t , -k 2 spaced |
+		cmp - <(hashring map --ring ring -t , -k 2 clean)
 	assert_equal "$(hashring map -n -N only -k 1 <<<$'a\n\nb')" $'only\nonly\nonly'
 	run -65 hashring map --ring ring -t , -k 2 <<<$'\n1,a\n\n2'
 	assert_output_has 'input line 4: field 2 is missing'

@@ -218,7 +218,8 @@ fits_first_screen()
 	pk12util -d sql:.pki/nssdb -W '' -i anna.p12
 	# This stands for the reader's choice of a certificate.
 	jq -n '.profile.content_settings.exceptions.auto_select_certificate =
-		{"https://192.0.2.1:9788,*": {setting: {filters: [{}]}}}' >profile/Default/Preferences
+		{"https://192.0.2.1:9788,*": {setting: {filters: [{}]}}}' \
+		>profile/Default/Preferences
 	mkdir state
 	start_isolated 'tls-ca = ca.pem' 'tls-cert = mon.pem' 'tls-key = mon.key' \
 		'allow-plaintext = yes'
@@ -254,7 +255,8 @@ fits_first_screen()
 	inside hbmon wait "$prefix"
 	start_browser nsenter -t "$watcher" -n
 	browser open "$prefix"
-	for link in $(browser eval '[...new Set([...document.links].map(a => a.href))].join(" ")'); do
+	for link in $(browser eval \
+		'[...new Set([...document.links].map(a => a.href))].join(" ")'); do
 		[[ $link == "$prefix"* ]]
 		inside curl -sSf -o linked "$link"
 		run -1 grep s3cret linked

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # The status page gives the present reason for each failure, and puts what matters first.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run and the library; each test has its own page
+# shellcheck disable=SC2016 # eval and sh -c expand their own arguments
 # bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0

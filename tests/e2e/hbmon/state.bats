@@ -167,6 +167,7 @@ check_after_restart()
 	send web
 	wait_until 60 grep -qs web state/events
 	wait_until 60 test -s state/shared/events
-	run -75 with_clock instant_sleep hbmon watch --listen 127.0.0.1:0 --control socket --state state
+	run -75 with_clock instant_sleep \
+		hbmon watch --listen 127.0.0.1:0 --control socket --state state
 	assert_output_has 'in use by another monitor'
 }

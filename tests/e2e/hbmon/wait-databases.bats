@@ -91,6 +91,7 @@ probe()
 	run ! grep -E "'app'|unauthenticated" "$db_dir/my.log"
 	probe 2 'not that of Redis' "redis://127.0.0.1:$port"
 
+	# shellcheck disable=SC2016 # the guide contains this text
 	line=$(doc_block wait-and-retry '"$REDIS_URL"')
 	export REDIS_URL=redis://:s3cret@${STORE#redis://}
 	echo 'echo started' | install /dev/stdin app
@@ -112,7 +113,8 @@ start_mariadb_on()
 	chown nobody "$db_dir"
 	printf '%s\n' '[client]' "socket=$db_dir/my.sock" user=root >"$db_dir/my.cnf"
 	make_my
-	TMPDIR=$db_dir exec_on "$1" unshare -m sh -c 'mount --bind hosts /etc/hosts && exec "$@"' - \
+	TMPDIR=$db_dir exec_on "$1" unshare -m \
+		sh -c 'mount --bind hosts /etc/hosts && exec "$@"' - \
 		"$(server_program "$db_dir" mariadbd)" --no-defaults --user=nobody \
 		--datadir="$db_dir/my" --socket="$db_dir/my.sock" --innodb-buffer-pool-size=32M \
 		"${@:2}" >"$db_dir/my.log" 2>&1 3>&- 4>&- &

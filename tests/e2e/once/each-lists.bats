@@ -47,7 +47,8 @@ refuses()
 	refuses 65 $'x/a.1\ny/a.2' 'the same {/.}' -- act {/.}
 	refuses 65 $'x/a.1\nx/a.2' 'the same {.}' -- act {//}/{/.}
 	refuses 65 $'x/a\ny/a' 'the same {/}' -- sh -c 'act {//} {/}'
-	printf '%s\n' x/a.1 y/a.1 x/b.1 x/b.1 | once each b -- true {.} {//} {//}/{/} {//}/small/{/.}
+	printf '%s\n' x/a.1 y/a.1 x/b.1 x/b.1 |
+		once each b -- true {.} {//} {//}/{/} {//}/small/{/.}
 }
 
 @test "placeholders: other syntax of GNU parallel is refused, with the form for bash" {
@@ -96,11 +97,12 @@ refuses()
 }
 
 @test "lines: similar characters elsewhere are data" {
-	printf '%s\n' 'a b' $'a\tb' 'a # b' voilà $'a\xc2\xa0b' https://me@host:8/a@b app:1@sha256:12 >items
+	printf '%s\n' 'a b' $'a\tb' 'a # b' voilà $'a\xc2\xa0b' \
+		https://me@host:8/a@b app:1@sha256:12 >items
 	once each b -- echo <items | cmp - items
 }
 
-@test "lines: the hinted -0 finishes a batch that began with padded lines, however they were saved" {
+@test "lines: the hinted -0 finishes a batch begun with padded lines, however they were saved" {
 	local list filter
 
 	printf ' %s\n' 1 2 >plain

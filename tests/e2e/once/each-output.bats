@@ -53,7 +53,8 @@ load ../../lib/batch
 @test "standard error: a success keeps its last 4K, and a failure keeps more" {
 	printf '%s\n' true false | once each b -c 'seq 10000 >&2; "$1"' 2>errors && false
 	assert_equal "$(grep -c '^1$' errors)" 2
-	once show b/true 2>&1 | grep -x '[0-9]*' | cmp - <(seq 10000 | tail -c 4096 | grep -x '[0-9]*')
+	once show b/true 2>&1 | grep -x '[0-9]*' |
+		cmp - <(seq 10000 | tail -c 4096 | grep -x '[0-9]*')
 	assert_equal "$(once show b/false 2>&1 | grep -cx '[0-9]\+')" 10000
 }
 
@@ -68,7 +69,8 @@ load ../../lib/batch
 	assert_output_is ''
 	assert_stderr_has $'1\n2\n3\n4\n'
 	[[ $stderr != *--max-out* ]]
-	assert_equal "$(find out -mindepth 1 -printf '%f:%m\n' | sort | xargs)" '0:640 1000000:640 3:640'
+	assert_equal "$(find out -mindepth 1 -printf '%f:%m\n' | sort | xargs)" \
+		'0:640 1000000:640 3:640'
 	rm 4.fail
 	once each "${batch[@]}" <items
 	while read -r item; do
@@ -82,7 +84,8 @@ load ../../lib/batch
 	long=$(printf 'é%.0s' {1..200})
 	printf '%s\0' a/b a%2Fb .. ../x -rf $'a\nb' 'a#b' 'a b.txt' "${long}1" "${long}2" >items
 	once each -0 --output-dir out/ b -- printf '%s\0' <items
-	assert_equal "$(find out -type f -name '*[^0-9a-f]*' ! -name 'é*' -printf '%f\n' | LC_ALL=C sort)" \
+	assert_equal "$(find out -type f -name '*[^0-9a-f]*' ! -name 'é*' -printf '%f\n' |
+		LC_ALL=C sort)" \
 		"$(printf '%s\n' %2Drf %2E. %2E.%2Fx 'a b.txt' a%0Ab a%23b a%252Fb a%2Fb)"
 	cat out/* | sort -z | cmp - <(sort -z items)
 }
@@ -118,7 +121,8 @@ load ../../lib/batch
 }
 
 @test "output-dir: a rerun replaces the file of a crashed item, and a probe writes none" {
-	local batch=(--output-dir out b -c 'echo "$1 $ONCE_ATTEMPT"; ((ONCE_ATTEMPT > 1)) || exit 120')
+	local batch=(--output-dir out b
+		-c 'echo "$1 $ONCE_ATTEMPT"; ((ONCE_ATTEMPT > 1)) || exit 120')
 
 	run -120 once each "${batch[@]}" <<<$'a\nb'
 	assert_equal "$(ls -A out)" ''
@@ -130,7 +134,8 @@ load ../../lib/batch
 }
 
 @test "output-dir: a file that is cut short gets no name" {
-	run -74 bash -c 'ulimit -f 2000; echo 4M | once each --output-dir out b -c "head -c \$1 /dev/zero"'
+	run -74 bash -c \
+		'ulimit -f 2000; echo 4M | once each --output-dir out b -c "head -c \$1 /dev/zero"'
 	assert_output_has 'its output is lost'
 	assert_equal "$(ls -A out)" ''
 }
@@ -188,7 +193,8 @@ load ../../lib/batch
 
 @test "label: with -j 1, labeled output appears as it is written" {
 	touch a.hold
-	printf 'a\nb\n' | once each -q --label b -c 'printf "$1 "; printf begins; act "$1"' >log 2>&1 3>&- &
+	printf 'a\nb\n' |
+		once each -q --label b -c 'printf "$1 "; printf begins; act "$1"' >log 2>&1 3>&- &
 	wait_until 60 grep -q 'a begins' log
 	rm a.hold
 	wait $!

@@ -16,7 +16,8 @@ load ../../lib/batch
 		ls /proc/$$/fd >"$1.fds"'
 
 	printf '%s\n' a-long-name b c | HOLDFAST_USER=me once each b -c "$text" 7>log
-	assert_equal "$(xargs <log)" 'a-long-name b/a-long-name hidden 1 b b/b hidden 1 c b/c hidden 1'
+	assert_equal "$(xargs <log)" \
+		'a-long-name b/a-long-name hidden 1 b b/b hidden 1 c b/c hidden 1'
 	bash -c 'ls /proc/$$/fd >own.fds; :' 7>/dev/null
 	assert_equal "$(wc -l <c.fds)" "$(wc -l <own.fds)"
 }
@@ -108,7 +109,8 @@ load ../../lib/batch
 }
 
 @test "each: a batch that is killed before it repeats a crashed attempt leaves the item crashed" {
-	once each --retries 1 --retry-delay 1h --on-crash rerun b -c 'exit "$1"' <<<255 2>errors 3>&- &
+	once each --retries 1 --retry-delay 1h --on-crash rerun b -c 'exit "$1"' \
+		<<<255 2>errors 3>&- &
 	wait_until 60 grep -q 'retry 1 of 1' errors
 	kill -KILL $!
 	wait_until 60 items_are 255:crashed
@@ -197,14 +199,14 @@ load ../../lib/batch
 
 @test "each: the probe gets the arguments of -c, or else the item" {
 	local probe=(--on-crash 'ask:echo "$# $*" >>asked; grep -qxF "$1" ledger')
-	local job='((ONCE_ATTEMPT > 1)) || exit 255; act "$1"'
+	local payment='((ONCE_ATTEMPT > 1)) || exit 255; act "$1"'
 
 	printf '%s\n' paid 'not paid' >items
 	echo paid >ledger
-	run -120 once each b -c "$job" '<{}>' <items
-	once each "${probe[@]}" b -c "$job" '<{}>' <items >>log
-	run -120 once each c -- bash -c "$job" bash <items
-	once each "${probe[@]}" c -- bash -c "$job" bash <items >>log
+	run -120 once each b -c "$payment" '<{}>' <items
+	once each "${probe[@]}" b -c "$payment" '<{}>' <items >>log
+	run -120 once each c -- bash -c "$payment" bash <items
+	once each "${probe[@]}" c -- bash -c "$payment" bash <items >>log
 	assert_file_is asked $'2 paid <paid>\n2 not paid <not paid>\n1 paid\n1 not paid'
 	effects_are 'not paid' 'not paid'
 }
@@ -352,7 +354,8 @@ freeze_at_result()
 @test "each: while a request hangs, an item can write, and a shutdown does not finish it" {
 	any_store_start paxosd
 	touch {a,b,c,d}.hold
-	printf 'a\nb\nd\n' | HOLDFAST_TRACE=1 once each -j 3 --store-timeout 1h --lost-after 1h b -c '
+	printf 'a\nb\nd\n' |
+		HOLDFAST_TRACE=1 once each -j 3 --store-timeout 1h --lost-after 1h b -c '
 		act "$1"; [ "$1" = b ] || exit 0
 		trap "exit 0" TERM; echo $$ >pid; seq 300000; act c & wait' >out 2>errors 3>&- &
 	await_held a b d

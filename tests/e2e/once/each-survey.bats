@@ -133,7 +133,8 @@ make_directories()
 	assert_output_is "sh -c 'exit 120' b"
 	assert_stderr_has '1 to run, 1 left to the ask: command'
 	run -0 once each --dry-run --max-failures 1 c -- sh -c 'exit 120' <items
-	assert_output_is 'once: c: dry run: nothing to run, 1 crashed, 1 held back by --max-failures 1'
+	assert_output_is \
+		'once: c: dry run: nothing to run, 1 crashed, 1 held back by --max-failures 1'
 	run -0 once each --dry-run --on-crash rerun c -- sh -c 'exit 120' <items
 	assert_output_has '2 to run'
 	effects_are

@@ -9,8 +9,8 @@ load ../../lib/runbook
 interrupt_batch()
 {
 	cat >script <<-'END'
-		once step outer -- once step all -c 'once each -q --max-out 9 "$ONCE_KEY" <items -- \
-			sh -c "act \$0 && echo output of \$0"'
+		once step outer -- once step all -c 'once each -q --max-out 9 "$ONCE_KEY" \
+			<items -- sh -c "act \$0 && echo output of \$0"'
 	END
 	printf 'a\nb\n' >items
 	touch b.fail
@@ -39,7 +39,8 @@ interrupt_batch()
 	once each b -- echo <<<a
 	once piped -- once step s -c 'echo a | once each b -- echo | cat >piped' >/dev/null
 	assert_file_is piped a
-	once valued -c 'v=$(once step s --value -c "once each b -- echo <<<a"); echo "$v" >value' >&2
+	once valued -c 'v=$(once step s --value -c "once each b -- echo <<<a"); echo "$v" >value' \
+		>&2
 	assert_file_is value a
 	once stored -c 'once each b -- echo <<<a' >/dev/null
 	assert_equal "$(once stored -c 'once each b -- echo <<<a')" a

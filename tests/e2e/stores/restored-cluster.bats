@@ -76,7 +76,8 @@ restore()
 
 loss_metric()
 {
-	curl -fsS --noproxy '*' "$HOLDFAST_STORE/metrics" | sed -n 's/^paxosd_store_loss_pending //p'
+	curl -fsS --noproxy '*' "$HOLDFAST_STORE/metrics" |
+		sed -n 's/^paxosd_store_loss_pending //p'
 }
 
 @test "restored cluster: any record of the tools stops its namespace, and shows in a metric" {

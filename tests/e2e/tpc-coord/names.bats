@@ -131,8 +131,8 @@ crash_before()
 	assert_applied 2
 }
 
-# overtake STOP FIRST SECOND: stop a call with the options FIRST when it has found the name free, and
-# let a call with the options SECOND commit. STOP is a setting of die_at.
+# overtake STOP FIRST SECOND: stop a call with the options FIRST when it has found the name free,
+# and let a call with the options SECOND commit. STOP is a setting of die_at.
 overtake()
 {
 	# shellcheck disable=SC2086 # several words

@@ -32,7 +32,8 @@ setup()
 	compile_preload old_clock
 	touch old
 	pg 'delete from debit; delete from credit'
-	printf '%s\n\tinsert into %s values (1)\n' "a $pg_address" debit "b $pg_address" credit >plan
+	printf '%s\n\tinsert into %s values (1)\n' \
+		"a $pg_address" debit "b $pg_address" credit >plan
 }
 
 teardown()

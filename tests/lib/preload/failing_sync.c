@@ -3,8 +3,8 @@
  * $FAILING_SYNC_DIR. The first $FAILING_SYNC_COUNT calls of syncfs() for it in each process fail.
  * If $FAILING_SYNC_ARMED is set, they fail only while that file exists. Nothing is flushed.
  *
- * The errors must not reach the other runs on the host, so the tools cannot record them in /dev/shm,
- * unless a test with a /dev/shm of its own sets $FAILING_SYNC_IS_RECORDED.
+ * The errors must not reach the other runs on the host, so the tools cannot record them in
+ * /dev/shm, unless a test with a /dev/shm of its own sets $FAILING_SYNC_IS_RECORDED.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -49,7 +49,9 @@ struct tree_audit {
 	enum exit_code code;
 };
 
-/* Return a name without empty and "." components, as in "dir//./x". It lasts until the next call. */
+/*
+ * Return a name without empty and "." components, as in "dir//./x". It lasts until the next call.
+ */
 static struct span key_of(struct tree_audit *a, struct span name)
 {
 	struct span part;

@@ -59,7 +59,9 @@ bool check_runner_withholds_input(const struct check_runner *r);
 [[nodiscard]] int check_runner_run(struct check_runner *r, struct live_check *check,
 				   struct err *err);
 
-/* Sleep for pause_ms, or until the deadline, a signal, or until fd (which may be -1) is readable. */
+/*
+ * Sleep for pause_ms, or until the deadline, a signal, or until fd (which may be -1) is readable.
+ */
 void check_runner_pause(struct check_runner *r, uint64_t pause_ms, int fd);
 
 /* Close the descriptors, and restore the signal mask. */

@@ -1,7 +1,7 @@
 /*
  * Checks one IP address of a health check's target, with a TCP connection, an ICMP ping, a dialog
- * with a database, a TLS handshake, or one HTTP request on a new connection. This module is internal to the health checks
- * of probe.c, which enforces the timeout.
+ * with a database, a TLS handshake, or one HTTP request on a new connection. This module is
+ * internal to the health checks of probe.c, which enforces the timeout.
  */
 #ifndef ENGINE_HBMON_PROBE_PROBE_ATTEMPT_H
 #define ENGINE_HBMON_PROBE_PROBE_ATTEMPT_H

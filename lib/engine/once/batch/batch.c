@@ -4,7 +4,8 @@
  * reacts to signals.
  *
  * Nothing in the loop waits for a reader or for the store to come back, because the loop also
- * renews the lease. The places supervise the commands, so a request that hangs does not affect them.
+ * renews the lease. The places supervise the commands, so a request that hangs does not affect
+ * them.
  */
 #include "engine/once/batch/batch.h"
 

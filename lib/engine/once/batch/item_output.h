@@ -1,6 +1,6 @@
 /*
- * Takes the output of one attempt in its place. Standard output goes to the item's file if the batch
- * has --output-dir. Other output gets its labels, and is held in a spool unless it is live.
+ * Takes the output of one attempt in its place. Standard output goes to the item's file if the
+ * batch has --output-dir. Other output gets its labels, and is held in a spool unless it is live.
  */
 #ifndef ENGINE_ONCE_BATCH_ITEM_OUTPUT_H
 #define ENGINE_ONCE_BATCH_ITEM_OUTPUT_H

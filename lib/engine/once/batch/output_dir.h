@@ -18,8 +18,8 @@ struct output_dir {
 };
 
 /*
- * Open the directory at dir->path, and create it if its parent exists. Return 0, or a negative errno if that
- * fails or no file can be written there. Release dir->fd in either case.
+ * Open the directory at dir->path, and create it if its parent exists. Return 0, or a negative
+ * errno if that fails or no file can be written there. Release dir->fd in either case.
  */
 [[nodiscard]] int output_dir_open(struct output_dir *dir);
 

@@ -106,7 +106,7 @@ static void note_live_output(struct place_process *w, int stream, struct span pi
 		(void)fd_write(STDERR_FILENO, SPAN_LITERAL("\r\033[K"));
 }
 
-static struct span take_output(void *arg, int stream, struct span piece)
+static struct span route_output(void *arg, int stream, struct span piece)
 {
 	struct place_process *w = arg;
 	const struct span live = item_output_add(&w->output, stream, piece);
@@ -216,7 +216,7 @@ static bool obey(struct place_process *w, const struct process_packet *order)
 	c.run.argv = strings + ORDER_ARGV;
 	if (!w->setup->is_live)
 		c.output.out_fd = c.output.err_fd = -1;
-	c.output.on_output = take_output;
+	c.output.on_output = route_output;
 	c.output.arg = w;
 	may_go_on = run_attempt(w, &c);
 	command_release(&c);
@@ -399,22 +399,22 @@ void item_place_signal(const struct item_place *p, int number)
 	(void)kill(p->pid, number); /* not reaped yet, so the process ID is still valid */
 }
 
-static void take_capture(struct span *rest, struct output_capture *c)
+static void unpack_capture(struct span *rest, struct output_capture *c)
 {
-	packet_take(rest, &c->total, sizeof(c->total));
+	packet_consume(rest, &c->total, sizeof(c->total));
 	buf_reset(&c->kept);
-	buf_add(&c->kept, packet_take_bytes(rest));
+	buf_add(&c->kept, packet_consume_bytes(rest));
 }
 
-static void take_report(struct item_place *p, const struct process_packet *answer,
-			struct once_command *c, struct spool *spool)
+static void unpack_report(struct item_place *p, const struct process_packet *answer,
+			  struct once_command *c, struct spool *spool)
 {
 	struct span rest = span_from(buf_span(&answer->bytes), 1);
 	struct attempt_report report;
 
-	packet_take(&rest, &report, sizeof(report));
-	take_capture(&rest, &c->out);
-	take_capture(&rest, &c->err);
+	packet_consume(&rest, &report, sizeof(report));
+	unpack_capture(&rest, &c->out);
+	unpack_capture(&rest, &c->err);
 	spool_unpack(spool, answer, &rest);
 	c->result = report.result;
 	c->has_retry_text = report.has_retry_text;
@@ -435,7 +435,7 @@ bool item_place_read(struct item_place *p, struct once_command *c, struct spool 
 		c->result =
 			(struct recorded_result){ .end = RECORDED_KILLED, .code = 128 + SIGKILL };
 	} else if (answer.bytes.data[0] == ANSWER_REPORT) {
-		take_report(p, &answer, c, spool);
+		unpack_report(p, &answer, c, spool);
 	} else {
 		buf_add(&p->messages, buf_span(&answer.bytes));
 		p->has_warned = true;

@@ -29,8 +29,10 @@ struct item_place_setup {
 };
 
 struct item_place {
-	int socket; /* when it is readable, call item_place_read; -1 while the place has no process */
-	int start_error; /* the negative errno with which the latest command has not started, or 0 */
+	/* When this is readable, call item_place_read. It is -1 while the place has no process. */
+	int socket;
+	/* The negative errno with which the latest command has failed to start, or 0. */
+	int start_error;
 	bool has_warned; /* about the current attempt, as when it has failed and left processes */
 	/* private */
 	const struct item_place_setup *setup;
@@ -53,7 +55,8 @@ void item_place_release(struct item_place *p);
 
 /*
  * Start an attempt of c->run.argv, with the key, ID and number of c. The output of a probe is no
- * result. The caller must have called command_block_signals. Return 0, or a negative errno if no process can be created for the place.
+ * result. The caller must have called command_block_signals. Return 0, or a negative errno if no
+ * process can be created for the place.
  */
 [[nodiscard]] int item_place_start(struct item_place *p, const struct once_command *c,
 				   const char *item, bool is_probe);
@@ -63,7 +66,8 @@ void item_place_signal(const struct item_place *p, int number);
 
 /*
  * Read what the place has to say. Return true if the attempt has ended, and no process remains that
- * could overlap with another. Its result and captures are then in c, and its output is in the spool.
+ * could overlap with another. Its result and captures are then in c, and its output is in the
+ * spool.
  */
 bool item_place_read(struct item_place *p, struct once_command *c, struct spool *spool);
 

@@ -36,7 +36,8 @@ enum batch_sink replay_sink_of_stdout(void);
  * sink takes it. This blocks, so no item may be running. Log any failure, and return the exit
  * status. Output that is not stored whole is no failure here; its item gets DELIVERY_LOST.
  *
- * Fail if an item that has not succeeded had a file. That may be an input, or another batch's result.
+ * Fail if an item that has not succeeded had a file. That may be an input, or another batch's
+ * result.
  */
 enum exit_code replay_items(const struct batch_survey *s, struct batch_output *output);
 

@@ -1,6 +1,7 @@
 /*
  * Holds back the new items of a *rollout*, which is a batch with --max-failures 1, until every item
- * that has failed or crashed has succeeded. Otherwise, each repeated call would break one more host.
+ * that has failed or crashed has succeeded. Otherwise, each repeated call would break one more
+ * host.
  *
  * Such an item is an *obstacle*. So is an item that runs elsewhere, unless its record shows that
  * its first attempt is still running.

@@ -81,12 +81,12 @@ void spool_unpack(struct spool *s, const struct process_packet *p, struct span *
 {
 	size_t used_count = 0;
 
-	packet_take(rest, s, sizeof(*s));
+	packet_consume(rest, s, sizeof(*s));
 	for (size_t i = 0; i < ARRAY_COUNT(s->streams); i++) {
 		struct spool_stream *held = &s->streams[i];
 
 		buf_init(&held->start, START_BYTES);
-		buf_add(&held->start, packet_take_bytes(rest));
+		buf_add(&held->start, packet_consume_bytes(rest));
 		if (held->fd < 0)
 			continue;
 		held->fd = used_count < p->passed.count ? p->passed.fds[used_count++] : -1;

@@ -150,7 +150,9 @@ int plan_check(const struct txn_plan *plan, bool is_interactive, struct txn_para
 		if (is_used[i])
 			continue;
 		describe_unused(plan, parameter->name, &why);
-		/* A script may pass a spare value, but a declaration shows that the plan needs it. */
+		/*
+		 * A script may pass a spare value, but a declaration shows that the plan needs it.
+		 */
 		if (r == 0 && parameter->type != TXN_PARAMETER_UNDECLARED)
 			r = err_copy(err, -EBADMSG, &why);
 		else
