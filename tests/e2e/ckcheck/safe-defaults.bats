@@ -213,6 +213,20 @@ print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_inblock)' "$@"
 	[ ! -e S.recovery ]
 }
 
+@test "ckcheck update: fails if the disk of a recorded --recovery-dir is not mounted" {
+	mkdir R
+	make_archive --protect 20% --recovery-dir R
+	mv R away
+	seq 3000 >p/new
+	run -66 --separate-stderr ckcheck update -q --recovery-dir R S p
+	assert_stderr_has 'check that its disk is mounted'
+	[ ! -e R ]
+	mv away R
+	ckcheck update -q --recovery-dir R S p
+	run -0 ckcheck status --recovery-dir R S
+	assert_output_has $'unprotected_files\t0'
+}
+
 @test "ckcheck: a new set or manifest is no more readable than the directories of its files" {
 	local mode wanted
 

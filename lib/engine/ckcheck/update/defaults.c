@@ -3,6 +3,7 @@
  */
 #include "engine/ckcheck/update/defaults.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <string.h>
 
@@ -17,13 +18,17 @@ uint64_t update_defaults_redundancy(const struct update *u)
 	const struct manifest_edit *edit = &u->lines;
 	const bool is_recorded_directory =
 		(edit->history.has_recovery_option != 0) == edit->has_recovery_option;
+	const uint64_t recorded = edit->history.redundancy > 100 ? 0 : edit->history.redundancy;
 	int fd;
 
 	if (u->config->redundancy > 0 || !is_recorded_directory || !edit->is_trusted)
 		return u->config->redundancy;
+	/* A missing --recovery-dir means that its disk is not mounted, which --protect reports. */
+	if (edit->has_recovery_option)
+		return recorded;
 	fd = subtree_open(&subtree_own, edit->recovery, O_RDONLY | O_DIRECTORY);
 	fd_release(fd);
-	return fd < 0 || edit->history.redundancy > 100 ? 0 : edit->history.redundancy;
+	return fd == -ENOENT ? 0 : recorded;
 }
 
 static bool has_working_directory(struct opt_operands directories)
