@@ -7,9 +7,9 @@
 
 #include "base/num.h"
 #include "base/shell_quote.h"
+#include "hint.h"
 #include "os/clock.h"
 #include "os/log.h"
-#include "hint.h"
 #include "result.h"
 
 #include "base/banned.h"

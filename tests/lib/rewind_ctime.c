@@ -4,7 +4,7 @@
  *
  * usage: rewind_ctime FILE OLD-CTIME STATE...
  *
- * A record is changed only if it has the inode of FILE and OLD-CTIME, in nanoseconds. Files that
+ * A record is changed only if it is that of FILE and has OLD-CTIME, in nanoseconds. Files that
  * are not state files are skipped.
  */
 #include <fcntl.h>
@@ -21,12 +21,20 @@ struct rewinding {
 	struct out out;
 };
 
+/* After a scrub, the record of a replaced file still has the former inode. */
+static bool is_of_file(const struct state_record *record, const struct stamp *now)
+{
+	return record->stamp.inode == now->inode ||
+	       (record->is_replaced != 0 && record->stamp.mtime_ns == now->mtime_ns &&
+		record->stamp.size == now->size);
+}
+
 static void copy_record(void *context, const struct state_record *record)
 {
 	struct rewinding *r = context;
 	struct state_record copy = *record;
 
-	if (copy.stamp.inode == r->now.inode && copy.stamp.ctime_ns == r->old_ns)
+	if (is_of_file(record, &r->now) && copy.stamp.ctime_ns == r->old_ns)
 		copy.stamp.ctime_ns = r->now.ctime_ns;
 	state_file_write_record(&r->out, &copy);
 }

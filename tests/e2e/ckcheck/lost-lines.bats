@@ -1,4 +1,4 @@
-# Another program can add to an archive's manifest, but cannot make ckcheck forget a file.
+# Another program can add names to an archive's manifest, but cannot change or remove any.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
@@ -94,7 +94,7 @@ make_archive()
 	mv p/6 p/renamed
 	rm p/7
 	run -1 --separate-stderr ckcheck update S p
-	assert_output_is $'MOVED\tp/renamed\tp/6\nFAILED\tp/renamed\nREMOVED\tp/7'
+	assert_output_is $'MOVED\tp/renamed\tp/6\nFAILED\tp/renamed\nMISSING\tp/7'
 }
 
 @test "ckcheck update: damage is found although another program has listed the new name" {
@@ -146,9 +146,9 @@ make_archive()
 	mv p/2 q/intact
 	sha256sum [pq]/* >S
 	cp -p S foreign
-	run -0 ckcheck scrub S
+	run -1 ckcheck scrub S
 	assert_output_has $'OK\tq/intact'
-	[[ $output != *q/damaged* ]]
+	assert_output_has $'FAILED\tq/damaged'
 	run -1 ckcheck update --dry-run S "$PWD/q"
 	assert_equal "$(grep -c ^MOVED <<<"$output") $(grep -c ^NEW <<<"$output")" '2 0'
 	cmp S foreign
@@ -198,18 +198,18 @@ make_archive()
 	done
 }
 
-@test "ckcheck update: another program may record edits, new files and many deletions" {
+@test "ckcheck update: another program adds names, but records no edit or deletion" {
 	make_archive
 	echo edited >>p/1
 	echo older >p/2
 	touch -d 2019-01-01 p/2
 	echo new >p/9
-	rm p/[3-7]
+	rm p/3
 	sha256sum p/* | tee wanted >S
-	run -0 ckcheck scrub -q S
-	assert_output_is ''
-	run -0 ckcheck update -q --max-changes 0 S p
-	assert_output_is ''
+	run -77 ckcheck update --dry-run --max-changes 1 S p
+	run -1 --separate-stderr ckcheck update S p
+	assert_output_is $'CHANGED\tp/1\nFAILED\tp/2\nMISSING\tp/3'
+	ckcheck update -q --delete --accept p/2 S p
 	cmp S wanted
 	cmp S S.state.manifest
 }
@@ -314,7 +314,7 @@ make_archive()
 	run -1 ckcheck check -q -C .. ../S
 }
 
-@test "ckcheck check, audit: accept what another program may record, and a copied archive" {
+@test "ckcheck check, audit: accept edits that another program has listed, and a copied archive" {
 	make_archive
 	mkdir backup
 	cp -a S* backup
@@ -333,7 +333,7 @@ make_archive()
 	ckcheck check -q --only p/7 S
 	run -1 ckcheck check -q --only p S
 	ckcheck audit -q --exclude 8 S p
-	ckcheck update -q --exclude 8 S p
+	ckcheck update -q --delete --exclude 8 S p
 	ckcheck check -q S
 }
 
@@ -357,9 +357,11 @@ make_archive()
 	assert_output_has $'OK\tp/9'
 	echo forged >p/forged
 	sed -i "1i $(sha256sum p/forged)" S.state.manifest
-	run -0 --separate-stderr ckcheck update --hmac key S
+	run -65 --separate-stderr ckcheck update --hmac key S
 	assert_stderr_has 'S.state.manifest: authentication failed'
-	run -1 grep forged S S.state.manifest
+	run -1 grep forged S
+	rm S.state.manifest
+	ckcheck update --hmac key S
 }
 
 @test "ckcheck update: a kill at any point brings back no line that the update has dropped" {
@@ -385,6 +387,96 @@ make_archive()
 	ckcheck update -q --accept p/1 S p
 	cp -a p S backup
 	(cd backup && ckcheck scrub -q S)
+}
+
+@test "ckcheck scrub: a backup keeps a failure until the file is replaced or gets a new mtime" {
+	local change ending
+
+	for change in 'sha256sum p/* >S' 'md5sum p/* >S' 'sed -i /6$/d S'; do
+		for ending in 'cp -p good/6 new; mv new p/6' 'echo edited >>p/6'; do
+			echo "$change, $ending"
+			make_archive
+			rm S.state*
+			ckcheck scrub -q S
+			rot p/6
+			run -1 ckcheck scrub -q S
+			eval "$change"
+			for _ in 1 2; do
+				run -1 --separate-stderr ckcheck scrub -q S
+				assert_output_is $'FAILED\tp/6'
+			done
+			eval "$ending"
+			sha256sum p/* >S
+			ckcheck scrub -q S
+			[ ! -e S.state.failed ]
+		done
+	done
+}
+
+@test "ckcheck scrub: a backup that has lost its state follows its manifest" {
+	make_archive
+	rm S.state*
+	ckcheck scrub -q S
+	rot p/6
+	run -1 ckcheck scrub -q S
+	rm p/6 p/7 S.state
+	sha256sum p/* >S
+	ckcheck scrub -q S
+}
+
+@test "ckcheck update: a conversion between the damage and its repair keeps the good checksum" {
+	make_archive --protect 20%
+	rot p/6
+	sha512sum p/* >S
+	run -1 --separate-stderr ckcheck check -q S
+	assert_output_is $'FAILED\tp/6'
+	ckcheck scrub -q --repair S
+	ckcheck update -q S p
+	cmp p/6 good/6
+	sha512sum p/* | cmp - S
+}
+
+@test "ckcheck: a link to a damaged file fails although another program has listed it" {
+	local verb
+
+	make_archive
+	rot p/6
+	ln p/6 p/link
+	sha256sum p/link >>S
+	for verb in check scrub update; do
+		run -1 --separate-stderr ckcheck $verb -q S
+		assert_output_is $'FAILED\tp/6\nFAILED\tp/link'
+	done
+	grep -x "$(sha256sum <good/6 | cut -c -64)  p/link" S
+}
+
+@test "ckcheck check -r: fails if a manifest has lost the line of a file" {
+	mkdir top
+	cd top
+	make_archive
+	cd ..
+	ckcheck check -q -r top
+	sed -i /6$/d top/S
+	run -1 ckcheck check -q -r top
+	assert_output_has 'top/S: the manifest has lost the recorded checksum of 1 file: p/6'
+}
+
+@test "ckcheck: a copy that belongs to a third user is not taken for an absent one" {
+	needs_root
+	make_archive
+	tamper p/6
+	run -1 ckcheck scrub -q S
+	chown 12345 S.state.manifest
+	run -1 ckcheck scrub -q S
+	sha256sum p/* >S
+	run -77 ckcheck update S p
+	assert_output_has 'may have been written by another user'
+	run -77 ckcheck scrub S
+	run -1 ckcheck check S
+	run -1 ckcheck sum -r -o S p
+	chown 0 S.state.manifest
+	run -1 --separate-stderr ckcheck update S p
+	assert_output_is $'FAILED\tp/6'
 }
 
 @test "ckcheck: without STATE.manifest, lost lines come from the other copies" {

@@ -437,8 +437,8 @@ rotate()
 	cp -p backup/1 p/2
 	cp -p backup/2 p/3
 	cp -p backup/3 p/1
-	run -1 ckcheck scrub -q --repair S
-	assert_output_has 'first run the usual update command'
+	run -0 ckcheck scrub --repair S
+	assert_equal "$(grep -c ^EDITED <<<"$output")" 3
 	update
 	ckcheck scrub -q S
 }

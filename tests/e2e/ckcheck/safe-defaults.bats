@@ -74,9 +74,22 @@ print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_inblock)' "$@"
 			rot p/1
 			eval "$work"
 			run -1 --separate-stderr ckcheck sum -r -a $algorithm -o S p
-			assert_stderr_has 'damaged file: p/1'
+			[[ $stderr == *'damaged file'?(s)': p/1'* ]]
 		done
 	done
+}
+
+@test "ckcheck sum -o: keeps a known failure in a copy of the archive" {
+	make_archive
+	tamper p/1
+	run -1 ckcheck scrub -q S
+	mkdir copy
+	cp -r p S* copy
+	cd copy
+	run -1 ckcheck sum -r -o S p
+	run -1 ckcheck scrub -q S
+	run -1 --separate-stderr ckcheck sum -r -o S p
+	assert_stderr_has '1 damaged file: p/1'
 }
 
 @test "ckcheck sum -o: accepts renamed files that are intact or edited" {

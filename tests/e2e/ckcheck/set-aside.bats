@@ -72,3 +72,27 @@ update()
 	run -1 --separate-stderr update
 	assert_equal "$(sort <<<"$output")" "$(printf 'FAILED\tp/%s\n' 1.bad 2.moved 3.moved)"
 }
+
+@test "ckcheck update: damage that nobody has seen fails after scrub has seen the restore" {
+	rot p/1
+	mv p/1 p/1.bad
+	cp -p backup/1 p
+	mv p/2 p/2.edited
+	echo more >>p/2.edited
+	cp -p backup/2 p
+	ckcheck scrub -q S
+	ckcheck scrub -q S
+	run -0 ckcheck status -C . S
+	assert_output_has $'never_verified_files\t0'
+	run -1 --separate-stderr update
+	assert_output_is $'FAILED\tp/1.bad'
+}
+
+@test "ckcheck scrub: a replaced file can be repaired before the next update" {
+	cp -p p/1 new
+	mv new p/1
+	ckcheck scrub -q S
+	rot p/1
+	run -0 --separate-stderr ckcheck scrub -q --repair S
+	assert_output_is $'REPAIRED\tp/1'
+}

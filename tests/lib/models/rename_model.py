@@ -196,12 +196,21 @@ class Moves(History):
                 file.has_failed = True
         return result.returncode
 
+    def has_moved_damage(self, name):
+        file = self.files.get(name)
+        if file is None or file.recorded in (None, checksum(file.data)):
+            return False
+        return file.recorded in read_manifest().values() and (file.has_failed or not file.is_edited)
+
     def note_failures(self, result):
         manifest = read_manifest()
         for row in result.stdout.splitlines():
             if row.startswith("FAILED\t"):
-                self.owed.add(manifest[row.split("\t")[1]])
-                self.reported.add(manifest[row.split("\t")[1]])
+                name = row.split("\t")[1]
+                # A scrub reports a damaged file under its new name, which has another checksum.
+                moved = self.files[name].recorded if self.has_moved_damage(name) else None
+                self.owed.add(moved or manifest[name])
+                self.reported.add(moved or manifest[name])
 
     def step(self, action, name, other=None):
         self.log.append(f"{action.__name__} {name} {other or ''}")
@@ -545,7 +554,7 @@ class Manifests(Routine):
 
     def verify(self):
         failed = names_with(self.ckcheck("scrub", "-q", "S"), "FAILED")
-        require(failed == self.damaged() & self.recorded.keys(), "the scrub is wrong")
+        require(self.damaged() & self.recorded.keys() <= failed <= self.damaged(), "wrong scrub")
         self.is_reported |= bool(failed)
 
     def monitor(self):

@@ -25,10 +25,10 @@
 struct candidate {
 	const char *path;
 	struct stat st;
-	int error; /* of examining the file; -ENOENT if it cannot be a copy */
+	int error; /* of examining the file; -ENOENT if there is none */
+	bool is_untrusted; /* a third user may have written it; `error` is then -EPERM */
 };
 
-/* A file that a third user may have written cannot be a copy. */
 static struct candidate examine(const struct manifest_edit *edit, const char *path)
 {
 	struct candidate file = { .path = path };
@@ -36,8 +36,9 @@ static struct candidate examine(const struct manifest_edit *edit, const char *pa
 	file.error = subtree_stat_regular(&subtree_own, path, &file.st);
 	if (file.error < 0 && !subtree_is_unknown(file.error))
 		file.error = -ENOENT;
-	if (file.error == 0 && !trust_may_stand_for(&file.st, &edit->before))
-		file.error = -ENOENT;
+	file.is_untrusted = file.error == 0 && !trust_may_stand_for(&file.st, &edit->before);
+	if (file.is_untrusted)
+		file.error = -EPERM;
 	return file;
 }
 
@@ -58,46 +59,62 @@ static void on_record(void *context, struct span record, const struct manifest_e
 	(void)manifest_edit_append_record(lines, record, entry); /* it needs no further fields */
 }
 
-/* Parse a copy into the arena of `edit`, and give its lines their records. */
-static void load_lines(struct manifest_copy *copy, struct manifest_edit *edit,
+/* Parse a copy into the arena of `edit`, with its records. Return whether it is intact. */
+static bool load_lines(struct manifest_copy *copy, struct manifest_edit *edit,
 		       const struct candidate *file, const struct verify_config *config,
 		       struct state_source *source)
 {
 	struct verify_config quiet = *config;
 	struct manifest_edit *lines = &copy->lines;
+	bool is_intact;
 
 	quiet.is_status = true; /* the manifest has caused the same warnings */
 	lines->arena = edit->arena;
 	lines->before = file->st;
 	lines->is_bagit = edit->is_bagit;
 	/* An error is logged. A copy with a wrong HMAC has no lines, and a damaged one has some. */
-	if (manifest_load_copy(&quiet, file->path, edit->name, on_record, lines) != EXIT_YES)
-		log_warning("%s: cannot take back all lost lines without an intact %s", edit->name,
-			    file->path);
+	is_intact =
+		manifest_load_copy(&quiet, file->path, edit->name, on_record, lines) == EXIT_YES;
 	edit->arena = lines->arena;
 	if (lines->count == 0)
-		return;
+		return is_intact;
 	manifest_state_load_records(lines, source, /* uses_backup */ !copy->needs_record);
 	if (edit->is_copied_state)
 		manifest_edit_forget_history(lines);
+	return is_intact;
 }
 
-/* Handle a copy that cannot be read. That matters only if the manifest has lost lines. */
-static enum exit_code report_unreadable(struct manifest_edit *edit, const char *path, int error)
+/*
+ * Handle a copy that cannot be used. That is harmless only if the state shows that the manifest has
+ * lost no line. `remedy` is what would make the copy usable.
+ */
+static enum exit_code refuse_copy(struct manifest_edit *edit, const char *path, const char *reason,
+				  const char *remedy, enum exit_code code)
 {
-	struct err err;
-
-	if (edit->stray_records == 0)
+	if (edit->stray_records == 0 && (edit->has_state || path != edit->copy))
 		return EXIT_YES;
 	edit->is_merge_incomplete = true;
 	if (edit->mode == EDIT_NOTHING)
 		return EXIT_YES;
+	log_error_hint(LOG_TEXT("%s has lost or changed lines, and its copy %s %s", edit->name,
+				path, reason),
+		       "%s; only if that is impossible, remove %s", remedy, HINT_PATH(path));
+	return code;
+}
+
+static enum exit_code refuse_unread(struct manifest_edit *edit, const struct candidate *file,
+				    int error)
+{
+	struct err err;
+
+	if (file->is_untrusted)
+		return refuse_copy(edit, file->path, "may have been written by another user",
+				   "run the job as the owner of the copy, or give both files the "
+				   "same owner and mode",
+				   EXIT_DENIED);
 	(void)subtree_explain(&err, error);
-	log_error_hint(LOG_TEXT("%s has lost or changed lines, and its copy %s cannot be read: %s",
-				edit->name, path, err.text),
-		       "give this user access; only if that is impossible, remove %s",
-		       HINT_PATH(path));
-	return exit_from_errno(error);
+	return refuse_copy(edit, file->path, LOG_TEXT("cannot be read: %s", err.text),
+			   "give this user access", exit_from_errno(error));
 }
 
 static enum exit_code load_if_different(struct manifest_copy *copy, struct manifest_edit *edit,
@@ -111,11 +128,12 @@ static enum exit_code load_if_different(struct manifest_copy *copy, struct manif
 	if (r == -ENOENT)
 		return EXIT_YES;
 	if (r < 0)
-		return report_unreadable(edit, file->path, r);
-	if (identity.checksum != edit->identity.checksum)
-		load_lines(copy, edit, file, config, source);
-	else
+		return refuse_unread(edit, file, r);
+	if (identity.checksum == edit->identity.checksum)
 		edit->has_current_copy = file->path == edit->copy;
+	else if (!load_lines(copy, edit, file, config, source))
+		return refuse_copy(edit, file->path, "is damaged",
+				   "restore either file from a backup", EXIT_MALFORMED);
 	return EXIT_YES;
 }
 
@@ -125,9 +143,11 @@ enum exit_code manifest_copy_load(struct manifest_copy *copy, struct manifest_ed
 	char *backup_path =
 		path_join(span_str(edit->recovery), SPAN_LITERAL(RECOVERY_MANIFEST_COPY));
 	char *previous_path = sidecars_path(edit->path, SIDECAR_PREVIOUS);
+	char *failed_path = sidecars_path(edit->state, SIDECAR_FAILED);
 	const bool is_maintained = edit->history.updated_s != 0;
 	struct candidate file = examine(edit, edit->copy);
 	enum exit_code code = EXIT_YES;
+	uint64_t stray_count;
 
 	*copy = (struct manifest_copy){ .needs_record = false };
 	if (is_maintained) {
@@ -142,12 +162,20 @@ enum exit_code manifest_copy_load(struct manifest_copy *copy, struct manifest_ed
 		}
 	}
 	/* A tree that is only scrubbed, such as a backup, gets its manifests from elsewhere. */
-	if (!is_maintained && edit->has_state_header && edit->mode != EDIT_MANIFEST)
-		file.error = -ENOENT;
-	if (!copy->needs_record || edit->stray_records > 0)
+	if (!is_maintained && edit->has_state_header) {
+		const struct candidate failed = examine(edit, failed_path);
+
+		if (failed.error != -ENOENT && edit->stray_failures > 0)
+			file = failed;
+		copy->has_only_failures = edit->mode != EDIT_MANIFEST;
+		copy->needs_record = true;
+	}
+	stray_count = copy->has_only_failures ? edit->stray_failures : edit->stray_records;
+	if (!copy->needs_record || stray_count > 0)
 		code = load_if_different(copy, edit, &file, config, source);
 	mem_free(backup_path);
 	mem_free(previous_path);
+	mem_free(failed_path);
 	return code;
 }
 

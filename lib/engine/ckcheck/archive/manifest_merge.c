@@ -13,27 +13,17 @@
 #include "collections/map.h"
 #include "engine/ckcheck/archive/manifest_copy.h"
 #include "engine/ckcheck/lines/line_verdict.h"
-#include "engine/ckcheck/lines/origins.h"
 #include "engine/ckcheck/scan/chdir.h"
-#include "engine/ckcheck/scan/hash_pool.h"
 #include "engine/ckcheck/scan/walk.h"
 
 #include "base/banned.h"
-
-/* What has become of the file of an entry in the copy. */
-enum whereabouts {
-	FILE_IN_PLACE, /* or not examined */
-	FILE_DISPLACED, /* the entry's name may no longer lead to it */
-	FILE_RENAMED, /* it is the file of a disputed line */
-	FILE_CONVERTED /* it matches the entry, which the manifest has with another algorithm */
-};
 
 struct merge {
 	struct manifest_edit *result;
 	struct manifest_edit loaded; /* only the lines and their index */
 	struct manifest_copy copy;
 	struct map symlinks; /* the name of each link in the copy -> index of its line */
-	enum whereabouts *files; /* by the index of the entry's first line in the copy */
+	bool *is_listed; /* for each line of a link in the copy: the manifest has its name */
 };
 
 static bool is_usable(const struct merge *m, const struct manifest_edit_line *old)
@@ -59,144 +49,29 @@ static const struct manifest_edit_line *find_equal(const struct manifest_edit *l
 	return first;
 }
 
-/*
- * Return whether the file is missing, or still in the version that the copy's line `old` describes.
- */
-static bool has_old_version(const struct manifest_edit_line *old,
-			    const struct manifest_edit_line *loaded)
+bool manifest_merge_keeps_failure(const struct manifest_edit_line *line)
 {
-	struct stamp now;
-	struct stat st;
-
-	if (subtree_stat(&subtree_named, old->name, &st) < 0)
-		return true;
-	now = stamp_of(&st);
-	if (!stamp_is_none(&old->stamp))
-		return stamp_age(&now, &old->stamp) == STAMP_SAME;
-	/* Without a record, the file must be newer than the loaded line, but not than the copy. */
-	return stamp_age(&now, &loaded->stamp) == STAMP_NEWER &&
-	       stamp_age(&now, &old->stamp) != STAMP_NEWER;
-}
-
-/* Return whether another program has added or changed the entry that starts at this loaded line. */
-static bool is_foreign_entry(const struct merge *m, size_t index)
-{
-	const struct manifest_edit_line *loaded = &m->loaded.items[index], *old;
-
-	if (loaded->name == NULL || loaded->is_symlink || loaded->first != index)
+	if (!line->stamp.has_failed || stamp_is_none(&line->stamp))
 		return false;
-	old = manifest_edit_find(&m->copy.lines, span_str(loaded->name));
-	return old == NULL || find_equal(&m->loaded, loaded, old) == NULL;
+	/* A backup job may have delivered a new version of the file before its manifest. */
+	return line->condition == CONDITION_CORRUPT || !line->is_replaced;
 }
 
-/* Dispute the first line of a foreign entry if its file belongs to another entry of the copy. */
-static void dispute_if_renamed(struct merge *m, struct origins *origins,
-			       struct manifest_edit_line *loaded)
+/* Return whether the copy's entry, given by its first line, may replace what the manifest says. */
+static bool is_binding(const struct merge *m, const struct manifest_edit_line *old)
 {
-	const struct manifest_edit *copy = &m->copy.lines;
-	const struct manifest_edit_line *own = manifest_edit_find(copy, span_str(loaded->name));
-	const struct origin *origin;
 	struct stamp now;
 	struct stat st;
-	bool may_hide_damage;
 
-	if (own != NULL && m->files[own->first] == FILE_IN_PLACE)
-		return;
-	if (subtree_stat_regular(&copy->tree, loaded->name, &st) < 0)
-		return;
+	if (!is_usable(m, old))
+		return false;
+	if (!m->copy.has_only_failures)
+		return true;
+	old = line_verdict_worst(&m->copy.lines, old);
+	if (!manifest_merge_keeps_failure(old) || subtree_stat(&subtree_named, old->name, &st) < 0)
+		return false;
 	now = stamp_of(&st);
-	now.access = file_access_of(&st);
-	origin = origins_find(origins, loaded->name, &now, /* copies */ NULL);
-	if (origin == NULL || &copy->items[origin->line] == own)
-		return;
-	may_hide_damage =
-		find_equal(&m->loaded, loaded, &copy->items[origin->line]) == NULL &&
-		change_judge(&copy->tree, loaded->name, &now, &origin->stamp, NULL) != CHANGE_EDIT;
-	if (!may_hide_damage && m->result->mode != EDIT_MANIFEST)
-		return;
-	loaded->is_disputed = true;
-	m->files[origin->line] = FILE_RENAMED;
-}
-
-/* Set is_disputed in the loaded lines, and fill m->files. */
-static void find_renames(struct merge *m, const struct walk_limits *limits)
-{
-	struct manifest_edit *copy = &m->copy.lines;
-	struct origins origins;
-	size_t next = 0;
-
-	while (next < m->loaded.count && !is_foreign_entry(m, next))
-		next++;
-	if (next == m->loaded.count)
-		return; /* no file needs to be examined */
-	origins_init(&origins, copy);
-	for (size_t i = 0; i < copy->count; i++)
-		if (is_usable(m, &copy->items[i]) &&
-		    !walk_excludes(limits, ".", copy->items[i].name) &&
-		    origins_add_if_displaced(&origins, copy, i))
-			m->files[i] = FILE_DISPLACED;
-	for (; next < m->loaded.count; next++)
-		if (is_foreign_entry(m, next))
-			dispute_if_renamed(m, &origins, &m->loaded.items[next]);
-	origins_release(&origins);
-	for (size_t i = 0; i < copy->count; i++)
-		copy->items[i].state = LINE_KEPT; /* the verb examines the files again */
-}
-
-/* Return whether a loaded entry has no line that can be compared with the copy's line `old`. */
-static bool has_other_algorithm(const struct merge *m, const struct manifest_edit_line *old,
-				const struct manifest_edit_line *loaded)
-{
-	while (loaded != NULL && !is_comparable(old, loaded))
-		loaded = manifest_edit_next(&m->loaded, loaded);
-	return loaded == NULL;
-}
-
-struct conversion_job {
-	struct hash_job hash;
-	size_t line; /* in the copy */
-};
-
-static void on_conversion_read(void *context, void *done)
-{
-	const struct conversion_job *job = done;
-	struct merge *m = context;
-
-	if (job->hash.verdict == HASH_DONE && hash_match_name(&job->hash) != NULL)
-		m->files[job->line] = FILE_CONVERTED;
-}
-
-/* Use the old checksums to verify the unedited files whose algorithm has changed. */
-static void verify_conversions(struct merge *m, const struct verify_config *config)
-{
-	const struct hash_pool_config reading = { .jobs = config->jobs,
-						  .job_size = sizeof(struct conversion_job),
-						  .done = on_conversion_read,
-						  .context = m,
-						  .progress =
-							  (enum progress_mode)config->progress };
-	const struct manifest_edit *copy = &m->copy.lines;
-	struct hash_pool *pool = NULL;
-
-	for (size_t i = 0; i < copy->count; i++) {
-		const struct manifest_edit_line *old = &copy->items[i], *loaded;
-		struct conversion_job *job;
-
-		if (!is_usable(m, old) || old->is_symlink || old->first != i)
-			continue;
-		loaded = manifest_edit_find(&m->loaded, span_str(old->name));
-		if (loaded == NULL || m->files[i] == FILE_RENAMED ||
-		    !has_other_algorithm(m, old, loaded) || !has_old_version(old, loaded))
-			continue;
-		if (pool == NULL)
-			pool = hash_pool_open(&reading);
-		job = hash_pool_job(pool, span_str(old->name));
-		job->line = i;
-		manifest_edit_prepare_job(copy, old, &job->hash);
-		hash_pool_submit(pool);
-	}
-	if (pool != NULL)
-		hash_pool_close(pool);
+	return now.inode == old->stamp.inode && stamp_age(&now, &old->stamp) == STAMP_SAME;
 }
 
 /* Return whether the copy's entry replaces the loaded one. Both are given by their first lines. */
@@ -204,28 +79,19 @@ static bool does_copy_win(const struct merge *m, const struct manifest_edit_line
 			  const struct manifest_edit_line *loaded_first)
 {
 	const struct manifest_edit *copy = &m->copy.lines;
-	bool has_equal = false;
 
+	if (!is_binding(m, old_first))
+		return false;
+	for (const struct manifest_edit_line *loaded = loaded_first; loaded != NULL;
+	     loaded = manifest_edit_next(&m->loaded, loaded))
+		if (find_equal(copy, old_first, loaded) == NULL)
+			return true;
+	/* The manifest may drop one of several algorithms, but not the evidence of a failure. */
 	for (const struct manifest_edit_line *old = old_first; old != NULL;
-	     old = manifest_edit_next(copy, old)) {
-		const bool is_equal = find_equal(&m->loaded, loaded_first, old) != NULL;
-
-		has_equal = has_equal || is_equal;
-		if (is_equal || !is_usable(m, old))
-			continue;
-		if (line_verdict_has_failed(copy, old))
+	     old = manifest_edit_next(copy, old))
+		if (old->stamp.has_failed && find_equal(&m->loaded, loaded_first, old) == NULL)
 			return true;
-		if (loaded_first->is_disputed || m->files[old->first] == FILE_RENAMED)
-			return true;
-		for (const struct manifest_edit_line *loaded = loaded_first; loaded != NULL;
-		     loaded = manifest_edit_next(&m->loaded, loaded))
-			if (is_comparable(old, loaded))
-				return has_old_version(old, loaded);
-	}
-	/* Unless a checksum is equal, the algorithm has changed. */
-	return !has_equal && is_usable(m, old_first) &&
-	       m->files[old_first->first] != FILE_CONVERTED &&
-	       has_old_version(old_first, loaded_first);
+	return false;
 }
 
 /*
@@ -239,9 +105,7 @@ static void restore_line(struct merge *m, const struct manifest_edit_line *old)
 		manifest_edit_find(&m->loaded, span_str(old->name));
 	const bool has_other_terminator = m->copy.lines.is_zero != edit->is_zero;
 
-	line->is_returned = true;
-	line->has_disputed_file = m->files[old->first] == FILE_RENAMED;
-	line->is_converted = loaded != NULL && has_other_algorithm(m, old, loaded);
+	line->source = loaded == NULL ? SOURCE_LOST : SOURCE_ALTERED;
 	if (edit->mode != EDIT_MANIFEST)
 		return;
 	edit->is_changed = true;
@@ -291,16 +155,6 @@ static void keep_line(struct merge *m, const struct manifest_edit_line *loaded,
 		    uses_old_record ? old : loaded);
 }
 
-/* Handle a line whose name the copy lacks. `first` is the first loaded line of that name. */
-static void add_foreign_line(struct merge *m, const struct manifest_edit_line *loaded,
-			     const struct manifest_edit_line *first)
-{
-	if (!first->is_disputed)
-		manifest_edit_append_line(m->result, loaded)->is_foreign = true;
-	else if (m->result->mode == EDIT_MANIFEST && loaded == first)
-		(void)manifest_edit_append_line(m->result, loaded); /* it has is_disputed */
-}
-
 static void merge_file(struct merge *m, const struct manifest_edit_line *loaded)
 {
 	const struct span name = span_str(loaded->name);
@@ -308,10 +162,10 @@ static void merge_file(struct merge *m, const struct manifest_edit_line *loaded)
 	const struct manifest_edit_line *first = &m->loaded.items[loaded->first];
 	const struct manifest_edit_line *merged = manifest_edit_find(m->result, name);
 
-	if (merged != NULL && merged->is_returned)
+	if (merged != NULL && merged->source == SOURCE_ALTERED)
 		return; /* the copy has won at an earlier line of this file */
-	if (old == NULL)
-		add_foreign_line(m, loaded, first);
+	if (old == NULL && !m->copy.has_only_failures)
+		manifest_edit_append_line(m->result, loaded)->source = SOURCE_FOREIGN;
 	else if (merged == NULL && does_copy_win(m, old, first))
 		restore_entry(m, old);
 	else
@@ -322,14 +176,13 @@ static void merge_file(struct merge *m, const struct manifest_edit_line *loaded)
 static void merge_symlink(struct merge *m, const struct manifest_edit_line *loaded)
 {
 	const uint64_t *index = map_find(&m->symlinks, path_strip_dot(loaded->name));
-	struct manifest_edit_line *old = index == NULL ? NULL : &m->copy.lines.items[*index];
+	const struct manifest_edit_line *old = index == NULL ? NULL : &m->copy.lines.items[*index];
 
 	if (old != NULL)
-		old->is_reached = true;
+		m->is_listed[*index] = true;
 	if (old != NULL && strcmp(manifest_edit_target(old), manifest_edit_target(loaded)) != 0)
 		old = NULL;
 	keep_line(m, loaded, old);
-	m->result->items[m->result->count - 1].is_reached = false;
 }
 
 static void merge_lines(struct merge *m, const struct walk_limits *limits)
@@ -352,12 +205,39 @@ static void merge_lines(struct merge *m, const struct walk_limits *limits)
 	for (size_t i = 0; i < copy->count; i++) {
 		const struct manifest_edit_line *old = &copy->items[i];
 
-		if (old->name == NULL || old->first != i || old->is_reached)
+		if (old->name == NULL || old->first != i || m->is_listed[i])
 			continue;
 		if (manifest_edit_find(&m->loaded, span_str(old->name)) == NULL &&
-		    !walk_excludes(limits, ".", old->name))
+		    !walk_excludes(limits, ".", old->name) && is_binding(m, old))
 			restore_entry(m, old);
 	}
+}
+
+/*
+ * Return the algorithms that every read must compute if the manifest has one that the copy lacks,
+ * so that each file can be compared with both. Otherwise return 0.
+ */
+static uint32_t find_extra_algs(const struct merge *m)
+{
+	uint32_t candidates = 0, known = 0, algs = 0;
+	bool has_new = false;
+
+	for (size_t i = 0; i < m->copy.lines.count; i++) {
+		const struct manifest_edit_line *old = &m->copy.lines.items[i];
+
+		candidates |= old->algs | old->algs_fallback;
+		known |= manifest_edit_alg_of(m->result, old);
+	}
+	for (size_t i = 0; i < m->loaded.count; i++) {
+		const struct manifest_edit_line *loaded = &m->loaded.items[i];
+		const uint32_t own = loaded->algs | loaded->algs_fallback;
+
+		if (own == 0 || loaded->has_extra)
+			continue;
+		has_new |= (own & candidates) == 0;
+		algs |= (own & known) != 0 ? own & known : own;
+	}
+	return has_new && hash_probe(algs | known, NULL) == 0 ? algs | known : 0;
 }
 
 enum exit_code manifest_merge(struct manifest_edit *edit, const struct verify_config *config,
@@ -378,18 +258,20 @@ enum exit_code manifest_merge(struct manifest_edit *edit, const struct verify_co
 		edit->names = (struct key_table){ .count = 0 };
 		edit->verified_algs |= m.copy.lines.verified_algs;
 		edit->is_cache_changed = true;
-		m.files = mem_zalloc(m.copy.lines.count, sizeof(m.files[0]));
-		m.copy.lines.tree = subtree_named;
-		find_renames(&m, &config->limits);
-		if (edit->mode == EDIT_MANIFEST)
-			verify_conversions(&m, config);
+		edit->extra_algs = find_extra_algs(&m);
+		m.is_listed = mem_zalloc(m.copy.lines.count, sizeof(m.is_listed[0]));
 		merge_lines(&m, &config->limits);
 		chdir_leave(&visit);
 	}
-	mem_free(m.files);
+	if (edit->extra_algs != 0 && edit->mode == EDIT_MANIFEST) {
+		edit->received = mem_alloc(sizeof(*edit->received));
+		*edit->received = m.loaded;
+	} else {
+		key_table_release(&m.loaded.names);
+		mem_free(m.loaded.items);
+	}
+	mem_free(m.is_listed);
 	map_release(&m.symlinks);
-	key_table_release(&m.loaded.names);
-	mem_free(m.loaded.items);
 	manifest_copy_release(&m.copy);
 	return code;
 }

@@ -177,9 +177,11 @@ void manifest_edit_release(struct manifest_edit *edit)
 	buf_release(&edit->key);
 	arena_release(&edit->arena);
 	mem_free(edit->items);
-	mem_free(edit->inodes.buckets);
-	mem_free(edit->inodes.next);
-	mem_free(edit->inodes.next_distinct);
+	if (edit->received != nullptr) {
+		key_table_release(&edit->received->names);
+		mem_free(edit->received->items);
+		mem_free(edit->received);
+	}
 	mem_free(edit->path);
 	mem_free(edit->state);
 	mem_free(edit->copy);

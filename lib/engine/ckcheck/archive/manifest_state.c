@@ -240,6 +240,9 @@ static void on_record(void *context, const struct state_record *record)
 	line->verified_s = record->verified_s <= loader->now_s ? record->verified_s : 0;
 	line->birth = line->stamp.birth = record->birth;
 	line->is_replaced = record->is_replaced != 0;
+	line->stamp.may_have_former_inode = line->is_replaced && !stamp_is_none(&line->stamp) &&
+					    !line->stamp.has_failed &&
+					    !line->stamp.has_former_inode;
 	line->condition = record->condition;
 	line->is_denied = record->is_denied != 0;
 	line->marks = record->marks;

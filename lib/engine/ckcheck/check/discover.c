@@ -428,8 +428,11 @@ static bool has_state_file(const struct subtree *subtree, struct span manifest)
 /* Return whether a file is one that update keeps next to a manifest. */
 static bool is_sidecar(const struct subtree *subtree, const char *path)
 {
-	static const char *const ends[] = { SIDECAR_STATE, SIDECAR_STATE SIDECAR_LOCK,
-					    SIDECAR_STATE SIDECAR_LOG, SIDECAR_STATE SIDECAR_COPY,
+	static const char *const ends[] = { SIDECAR_STATE,
+					    SIDECAR_STATE SIDECAR_LOCK,
+					    SIDECAR_STATE SIDECAR_LOG,
+					    SIDECAR_STATE SIDECAR_COPY,
+					    SIDECAR_STATE SIDECAR_FAILED,
 					    SIDECAR_PREVIOUS };
 
 	for (size_t i = 0; i < ARRAY_COUNT(ends); i++)

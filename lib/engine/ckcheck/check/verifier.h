@@ -25,7 +25,6 @@
 struct deferred_entry {
 	struct manifest_entry entry;
 	char *name; /* owned; entry.name points to it */
-	uint64_t key;
 };
 
 /* The entries whose files exist only under other spellings of one kind. */
@@ -37,7 +36,6 @@ struct respelling {
 
 struct verify_job {
 	struct hash_job hash;
-	uint64_t key; /* identifies the line in the state file */
 	uint32_t algs; /* all candidates of the line, in whatever order they are tried */
 	enum manifest_style style;
 	enum manifest_encoding encoding;
@@ -68,6 +66,7 @@ struct verifier {
 	struct entry_selection only;
 	struct file_lookup *lookup; /* NULL without config->files */
 	enum exit_code lookup_code;
+	enum exit_code lost_code; /* of verify_lost_lines, for this manifest */
 	bool has_selected; /* `only` or `lookup` has selected an entry of this manifest */
 	struct verify_edits edits;
 	struct download_tls base_tls; /* borrows from the reader, and adds the mirror of --base */
@@ -94,7 +93,8 @@ int verifier_check_entries(struct verifier *v, struct err *err);
 void verifier_on_result(void *context, void *verify_job);
 
 /* Write a verdict that had to wait for those of all other files. */
-void verifier_on_deferred(void *context, const char *listed, bool is_edit);
+void verifier_on_deferred(void *context, const char *listed, enum verify_edits_verdict verdict,
+			  const char *alg);
 
 /* Report the entries of a Release file that were skipped because their files do not exist. */
 void verifier_warn_of_absent_files(const struct verifier *v);

@@ -57,6 +57,15 @@ static void open_searched(struct verifier *v, const char *inner)
 		(void)subtree_add(&v->searched, inner, &subtree_named); /* it only saves time */
 }
 
+/* Call verify_lost_lines if it applies. */
+static void check_lost_lines(struct verifier *v, const struct subtree *tree)
+{
+	if (!v->edits.differs_from_copy || v->code != EXIT_YES)
+		return;
+	(void)out_flush(v->out); /* print rows before the message; errors are reported at exit */
+	v->lost_code = verify_lost_lines(v->config, v->reader.name, &v->edits, tree);
+}
+
 /* Change to the directory to which the names are relative, and read the manifest. */
 static int read_in_directory(struct verifier *v, struct err *err)
 {
@@ -82,7 +91,10 @@ static int read_in_directory(struct verifier *v, struct err *err)
 	}
 	unicode_names_init(&v->normalized.names, v->tree, NULL);
 	unicode_names_init_folding(&v->folded.names, v->tree);
+	verify_edits_begin(&v->edits, v->config);
 	r = verifier_check_entries(v, err);
+	if (r == 0 && v->config->is_recursive)
+		check_lost_lines(v, v->tree);
 	chdir_leave(&visit);
 	if (is_confined) {
 		v->tree = &subtree_anywhere;
@@ -101,18 +113,10 @@ static void begin_manifest(struct verifier *v)
 	v->site = NULL;
 	v->has_refused = v->is_misnamed = v->has_selected = false;
 	v->denied = 0;
+	v->lost_code = EXIT_YES;
 	mem_free(v->prefix);
 	v->prefix = v->config->is_recursive && strchr(name, '/') != NULL ? path_dir(name) : NULL;
 	v->is_literal = v->edits.has_state;
-}
-
-/* Like verify_lost_lines. A manifest that -r has found must not lead to files outside its root. */
-static enum exit_code check_lost_lines(struct verifier *v, const char *path)
-{
-	if (!v->edits.has_state || v->config->is_recursive || v->code != EXIT_YES)
-		return EXIT_YES;
-	(void)out_flush(v->out); /* print rows before the message; errors are reported at exit */
-	return verify_lost_lines(v->config, path, &v->edits.source);
 }
 
 /* Verify the files of one manifest, log its warnings and summary, and return its exit status. */
@@ -131,7 +135,8 @@ static enum exit_code check_manifest(struct verifier *v, const char *path)
 	}
 	begin_manifest(v);
 	r = read_in_directory(v, &err);
-	code = r < 0 ? EXIT_YES : check_lost_lines(v, path);
+	if (r == 0 && !v->config->is_recursive)
+		check_lost_lines(v, &subtree_named);
 	verify_edits_release(&v->edits);
 	entry_reader_log_warnings(&v->reader);
 	verifier_warn_of_absent_files(v);
@@ -141,7 +146,7 @@ static enum exit_code check_manifest(struct verifier *v, const char *path)
 		return exit_from_errno(r);
 	}
 	/* v->code is set if the base directory cannot be entered, or a name has left it. */
-	return v->code == EXIT_YES ? exit_worse(code, verifier_summarize(v)) : v->code;
+	return v->code == EXIT_YES ? exit_worse(v->lost_code, verifier_summarize(v)) : v->code;
 }
 
 /* Verify the files of a manifest or a recovery set, and return the exit status. */

@@ -1,25 +1,49 @@
 /*
- * Collects the file metadata from which `ckcheck check` and `audit` tell edited files from corrupt
- * ones.
+ * Passes the files of `ckcheck check` and `audit` that differ from an archive's records to the core.
  *
- * A mismatching file with a newer mtime was either edited, or is corrupt in a copy that reset all
- * mtimes. Only when there is such a file are the matching files examined again, to see whether
- * their mtimes were reset too.
- *
- * What a file contributes to that evidence is a set of flags, called its "marks".
+ * The files that match are only remembered. They are examined again if a verdict depends on whether
+ * the tree is a copy.
  */
 #include "engine/ckcheck/check/verify_edits.h"
 
+#include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "engine/ckcheck/manifest/manifest_file.h"
 #include "engine/ckcheck/scan/sidecars.h"
 #include "engine/ckcheck/scan/subtree.h"
-#include "engine/ckcheck/state/change.h"
 
 #include "base/banned.h"
+
+struct verify_edits_file {
+	const char *path; /* in the arena of the lines */
+	const char *alg; /* by which it matches the manifest's line, or NULL */
+	uint32_t file; /* in the core */
+};
+
+/*
+ * Compare the manifest with its copy. Neither may be loaded if -r has found a packed one, because
+ * it would be unpacked without a bound.
+ */
+static void compare_with_copy(struct verify_edits *edits)
+{
+	const bool has_updates = edits->source.header.history.updated_s != 0;
+	char *path = sidecars_path(edits->state, has_updates ? SIDECAR_COPY : SIDECAR_FAILED);
+	struct manifest_identity copy;
+	const int r = manifest_identity_at(path, &copy);
+	struct err err;
+
+	edits->may_load = !edits->config->is_recursive ||
+			  (manifest_file_check_plain(edits->manifest, &err) == 0 &&
+			   (r < 0 || manifest_file_check_plain(path, &err) == 0));
+	/* A copy that cannot be read may differ. The merge finds out whether that matters. */
+	edits->differs_from_copy =
+		edits->may_load && r != -ENOENT && (r < 0 || copy.checksum != edits->checksum);
+	mem_free(path);
+}
 
 bool verify_edits_open(struct verify_edits *edits, const char *manifest, const struct subtree *tree)
 {
@@ -31,20 +55,20 @@ bool verify_edits_open(struct verify_edits *edits, const char *manifest, const s
 
 	*edits = (struct verify_edits){ .tree = tree,
 					.state = state,
-					.matched = BUF_INIT(SIZE_MAX),
-					.undecided = BUF_INIT(SIZE_MAX) };
+					.manifest = sidecars_path(manifest, ""),
+					.matched = BUF_INIT(SIZE_MAX) };
 	/* The recovery directory may have a backup copy of a lost state. */
 	may_have_state = subtree_has(&subtree_own, state) || subtree_has(&subtree_own, recovery);
 	if (may_have_state && manifest_identity_at(manifest, &identity) == 0) {
 		edits->has_state = state_source_open(&edits->source, &paths, &identity) == 0 &&
 				   edits->source.exists;
-		edits->manifest_mtime_ns = identity.mtime_ns;
 		if (edits->has_state)
 			is_intact = state_source_check_manifest(&edits->source, &paths, &identity,
 								manifest);
 		else
 			state_source_close(&edits->source);
 	}
+	edits->checksum = identity.checksum;
 	mem_free(recovery);
 	return is_intact;
 }
@@ -54,134 +78,160 @@ void verify_edits_release(struct verify_edits *edits)
 	if (edits->has_state)
 		state_source_close(&edits->source);
 	buf_release(&edits->matched);
-	buf_release(&edits->undecided);
+	judgement_release(&edits->judgement);
+	if (edits->lines != nullptr)
+		manifest_edit_release(edits->lines);
+	mem_free(edits->lines);
+	mem_free(edits->undecided);
+	mem_free(edits->manifest);
 	mem_free(edits->state);
-	key_table_release(&edits->table);
-	mem_free(edits->records);
 	*edits = (struct verify_edits){ .has_state = false };
 }
 
-static void add_file(struct buf *list, const char *path, uint64_t key)
+/* Load the archive, unless that has been tried. Return whether it is loaded. */
+static bool load(struct verify_edits *edits)
 {
-	buf_add(list, span_of(&key, sizeof(key)));
-	buf_add(list, span_of(path, strlen(path) + 1));
-}
+	const struct manifest_edit_options options = { .manifest = edits->manifest };
+	const struct verify_config config = { .alg = edits->config->alg,
+					      .is_zero = edits->config->is_zero,
+					      .limits = edits->config->limits };
+	struct manifest_edit *lines;
 
-/* Return the path of the file at offset *at and advance that, or return NULL at the end. */
-static const char *next_file(const struct buf *list, size_t *at, uint64_t *key)
-{
-	const char *path;
-
-	if (*at >= list->size)
-		return NULL;
-	memcpy(key, list->data + *at, sizeof(*key));
-	path = list->data + *at + sizeof(*key);
-	*at += sizeof(*key) + strlen(path) + 1;
-	return path;
-}
-
-void verify_edits_add_match(struct verify_edits *edits, const char *path, uint64_t key)
-{
-	if (edits->has_state)
-		add_file(&edits->matched, path, key);
-}
-
-static struct span key_at(const void *records, size_t place)
-{
-	return span_of(&((const struct state_record *)records)[place].key, sizeof(uint64_t));
-}
-
-static void add_record(void *context, const struct state_record *record)
-{
-	struct verify_edits *edits = context;
-
-	edits->records =
-		mem_room(edits->records, edits->table.count, &edits->record_cap, sizeof(*record));
-	if (key_table_add(&edits->table, key_at, edits->records, key_at(record, 0)))
-		edits->records[edits->table.count - 1] = *record;
-}
-
-/* Return the record of a line. Without one, files are compared with the manifest. */
-static struct state_record record_of(struct verify_edits *edits, uint64_t key)
-{
-	const struct state_record none = { .stamp.mtime_ns = edits->manifest_mtime_ns };
-	size_t place;
-
-	if (!edits->is_loaded)
-		state_source_read(&edits->source, add_record, edits);
-	edits->is_loaded = true;
-	place = key_table_find(&edits->table, key_at, edits->records, span_of(&key, sizeof(key)));
-	return place == KEY_TABLE_NONE ? none : edits->records[place];
-}
-
-static bool is_edit(struct verify_edits *edits, const char *path, uint64_t key,
-		    const struct copy_evidence *copies)
-{
-	const struct state_record record = record_of(edits, key);
-	struct stamp now;
-	struct stat st;
-
-	if (subtree_stat(edits->tree, path, &st) < 0)
+	if (!edits->may_load)
+		return edits->lines != nullptr;
+	edits->may_load = false;
+	lines = mem_alloc(sizeof(*lines));
+	if (!manifest_edit_peek(lines, &options, &config)) {
+		mem_free(lines);
 		return false;
-	now = stamp_of(&st);
-	return change_judge(edits->tree, path, &now, &record.stamp, copies) == CHANGE_EDIT;
-}
-
-bool verify_edits_defer(struct verify_edits *edits, const char *path, uint64_t key)
-{
-	if (!edits->has_state || !is_edit(edits, path, key, NULL))
-		return false;
-	add_file(&edits->undecided, path, key);
+	}
+	edits->lines = lines;
+	judgement_init(&edits->judgement, lines, edits->tree);
 	return true;
 }
 
-/*
- * Add the files of `list` to the evidence of a copy. The list is either edits->matched, or
- * edits->undecided, whose files differ from their checksums.
- */
-static void count_files(struct verify_edits *edits, const struct buf *list,
-			struct copy_evidence *copies)
+void verify_edits_begin(struct verify_edits *edits, const struct verify_config *config)
 {
-	const char *path;
-	uint64_t key;
+	if (!edits->has_state)
+		return;
+	edits->config = config;
+	compare_with_copy(edits);
+	edits->is_maintained =
+		state_file_is_maintained_here(edits->state, &edits->source.header.history);
+	if (edits->differs_from_copy && load(edits))
+		edits->extra_algs = edits->lines->extra_algs;
+}
 
-	for (size_t at = 0; (path = next_file(list, &at, &key)) != NULL;) {
-		const struct state_record record = record_of(edits, key);
-		struct stamp now;
-		struct stat st;
-		uint8_t marks;
+static enum verify_edits_verdict note_match(struct verify_edits *edits, const char *path)
+{
+	if (edits->has_state)
+		buf_add(&edits->matched, span_of(path, strlen(path) + 1));
+	return VERIFY_OK;
+}
 
-		if (subtree_stat(edits->tree, path, &st) < 0)
-			continue;
-		now = stamp_of(&st);
-		marks = copy_evidence_marks(&now, &record.stamp,
-					    /* is_changed */ list == &edits->undecided);
-		/*
-		 * If the mtime shows nothing new, use the marks that an earlier run has recorded.
-		 */
-		copy_evidence_count(copies, path, marks != 0 ? marks : record.marks);
+/* Return the line of an entry that the file does not match, or NULL if none could be compared. */
+static const struct manifest_edit_line *find_mismatch(const struct manifest_edit *lines,
+						      const struct manifest_edit_line *line,
+						      const struct difference *d)
+{
+	for (; line != nullptr; line = manifest_edit_next(lines, line))
+		if ((manifest_edit_alg_of(lines, line) & d->algs) != 0 &&
+		    !difference_has_digest(d, line->digest))
+			return line;
+	return nullptr;
+}
+
+/* Give the core a file that differs from its line, or matches a foreign one. */
+static enum verify_edits_verdict add_file(struct verify_edits *edits, struct difference *d,
+					  const char *alg)
+{
+	const struct manifest_edit_line *line = &edits->lines->items[d->line];
+	struct stat st;
+	uint32_t file;
+
+	if (subtree_stat(edits->tree, d->path, &st) < 0)
+		return alg != nullptr ? VERIFY_OK : VERIFY_FAILED;
+	d->stamp = stamp_of(&st);
+	d->stamp.access = file_access_of(&st);
+	file = judgement_add_file(&edits->judgement, d, /* is_read */ true);
+	if (alg == nullptr &&
+	    archive_is_in_place(&d->stamp, &line->stamp, edits->judgement.core.wall_ms))
+		return VERIFY_FAILED;
+	edits->undecided = mem_room(edits->undecided, edits->undecided_count, &edits->undecided_cap,
+				    sizeof(edits->undecided[0]));
+	edits->undecided[edits->undecided_count++] =
+		(struct verify_edits_file){ .path = arena_copy(&edits->lines->arena,
+							       span_str(d->path)),
+					    .alg = alg,
+					    .file = file };
+	return VERIFY_LATER;
+}
+
+enum verify_edits_verdict verify_edits_judge(struct verify_edits *edits, const struct hash_job *job,
+					     uint32_t algs)
+{
+	const char *alg = hash_match_name(job);
+	const struct manifest_edit_line *line, *mismatch;
+	uint8_t buffer[DIFFERENCE_DIGESTS_BYTES];
+	struct difference d;
+
+	if (alg != nullptr && !edits->differs_from_copy)
+		return note_match(edits, job->path);
+	/* In a tree that no update maintains, no change is an edit. */
+	if (alg == nullptr && !edits->is_maintained)
+		return VERIFY_FAILED;
+	line = load(edits) ? manifest_edit_find(edits->lines, span_str(job->path)) : nullptr;
+	if (alg != nullptr && (line == nullptr || line->source == SOURCE_RECORDED))
+		return note_match(edits, job->path);
+	if (line == nullptr)
+		return VERIFY_FAILED;
+	/* After a mismatch, all candidates have been tried. */
+	algs = (alg != nullptr ? job->algs : algs) | edits->extra_algs;
+	d = difference_of_job(job, line->first, &(struct stamp){}, line->has_extra ? 0 : algs,
+			      buffer);
+	d.matches_line = alg != nullptr && line->source == SOURCE_FOREIGN;
+	mismatch = find_mismatch(edits->lines, line, &d);
+	if (mismatch != nullptr)
+		d.line = (size_t)(mismatch - edits->lines->items);
+	if (mismatch != nullptr || line->source != SOURCE_ALTERED)
+		return add_file(edits, &d, alg);
+	/* It is the file that the last update has recorded, whatever the manifest says. */
+	(void)note_match(edits, job->path);
+	return alg != nullptr ? VERIFY_OK : VERIFY_EDITED;
+}
+
+static void judge_all(struct verify_edits *edits)
+{
+	struct judgement *j = &edits->judgement;
+	const struct buf *matched = &edits->matched;
+
+	judgement_survey(j);
+	for (size_t at = 0; at < matched->size; at += strlen(matched->data + at) + 1) {
+		const struct manifest_edit_line *line =
+			manifest_edit_find(edits->lines, span_str(matched->data + at));
+
+		if (line != nullptr)
+			judgement_note_match(j, line->first);
 	}
+	if (edits->is_maintained)
+		judgement_count_copies(j, /* is_whole_tree */ false);
+	judgement_finish(j);
 }
 
 void verify_edits_decide(struct verify_edits *edits, verify_edits_fn *fn, void *context)
 {
-	struct copy_evidence copies = { .is_whole_tree = false };
-	const char *path;
-	uint64_t key;
+	if (edits->undecided_count > 0)
+		judge_all(edits);
+	for (size_t i = 0; i < edits->undecided_count; i++) {
+		const struct verify_edits_file *file = &edits->undecided[i];
+		enum verify_edits_verdict verdict =
+			file->alg != nullptr ? VERIFY_OK : VERIFY_EDITED;
 
-	if (edits->undecided.size == 0)
-		return;
-	/*
-	 * Gather the evidence of a copy from all files. A tree that no update maintains counts as a
-	 * copy as a whole.
-	 */
-	copies.is_whole_tree =
-		!state_file_is_maintained_here(edits->state, &edits->source.header.history);
-	for (size_t at = 0; (path = next_file(&edits->undecided, &at, &key)) != NULL;)
-		copy_evidence_watch(&copies, path);
-	count_files(edits, &edits->matched, &copies);
-	count_files(edits, &edits->undecided, &copies);
-	for (size_t at = 0; (path = next_file(&edits->undecided, &at, &key)) != NULL;)
-		fn(context, path, is_edit(edits, path, key, &copies));
-	copy_evidence_release(&copies);
+		if (edits->judgement.core.files[file->file].verdict == ARCHIVE_DAMAGED)
+			verdict = VERIFY_FAILED;
+		if (verdict == VERIFY_FAILED && file->alg != nullptr)
+			failure_sample_add(&edits->hidden, file->path);
+		fn(context, file->path, verdict, file->alg);
+	}
+	judgement_release(&edits->judgement); /* its descriptors belong to this directory */
 }

@@ -1,10 +1,10 @@
 /*
- * Lets `ckcheck check` and `audit` report a file that does not match its checksum as edited rather
- * than corrupt, using the metadata in the manifest's state file. state/change.h makes the decision.
+ * Lets `ckcheck check` and `audit` tell edited files from damaged ones if the manifest is that of an
+ * archive (lines/judgement.h).
  *
- * These verbs read the manifest as a stream instead of loading it with its state. This module
- * therefore loads the state records itself, and only once a file mismatches. The state file must be
- * in the default place, MANIFEST.state.
+ * These verbs read the manifest as a stream. This module loads the archive itself, but only once a
+ * file mismatches, or if another program has changed the manifest, whose lines may then match
+ * damaged files. The state file must be in the default place, MANIFEST.state.
  */
 #ifndef ENGINE_CKCHECK_CHECK_VERIFY_EDITS_H
 #define ENGINE_CKCHECK_CHECK_VERIFY_EDITS_H
@@ -13,26 +13,40 @@
 #include <stdint.h>
 
 #include "base/buf.h"
-#include "collections/key_table.h"
-#include "engine/ckcheck/scan/subtree.h"
+#include "engine/ckcheck/lines/judgement.h"
+#include "engine/ckcheck/scan/failure_sample.h"
 #include "engine/ckcheck/state/state_source.h"
+
+enum verify_edits_verdict : uint8_t {
+	VERIFY_OK,
+	VERIFY_EDITED,
+	VERIFY_FAILED,
+	VERIFY_LATER /* it depends on the other files, and is left to verify_edits_decide */
+};
 
 /* A zeroed struct has no state, so it detects no edits. */
 struct verify_edits {
 	bool has_state;
+	bool differs_from_copy; /* another program has changed the manifest */
 	const struct subtree *tree; /* holds the listed files */
 	struct state_source source; /* open if has_state is set */
-	char *state; /* private, like the fields below */
-	bool is_loaded;
-	uint64_t manifest_mtime_ns;
-	struct state_record *records;
-	size_t record_cap;
-	struct key_table table; /* indexes `records` */
-	struct buf matched, undecided; /* for each file, its key and its NUL-terminated path */
+	char *manifest; /* its absolute path */
+	uint32_t extra_algs; /* every job must compute these too */
+	struct failure_sample hidden; /* the damaged files that match their lines */
+	const struct verify_config *config; /* private, like the fields below */
+	char *state;
+	uint64_t checksum; /* of the manifest */
+	bool may_load, is_maintained;
+	struct manifest_edit *lines; /* NULL until they are loaded */
+	struct judgement judgement;
+	struct buf matched; /* paths, each terminated by NUL */
+	struct verify_edits_file *undecided;
+	size_t undecided_count, undecided_cap;
 };
 
-/* Receives the verdict for a file that was deferred. */
-typedef void verify_edits_fn(void *context, const char *path, bool is_edit);
+/* Receives the verdict for a file. `alg` is the algorithm by which it has matched, or NULL. */
+typedef void verify_edits_fn(void *context, const char *path, enum verify_edits_verdict verdict,
+			     const char *alg);
 
 /*
  * Open the state of the local file `manifest`, if it has a readable one. Return false, after
@@ -41,19 +55,17 @@ typedef void verify_edits_fn(void *context, const char *path, bool is_edit);
 bool verify_edits_open(struct verify_edits *edits, const char *manifest,
 		       const struct subtree *tree);
 
+/* Call this before the first job, in the directory to which the names are relative. */
+void verify_edits_begin(struct verify_edits *edits, const struct verify_config *config);
+
 /* Free the resources, and zero the struct. */
 void verify_edits_release(struct verify_edits *edits);
 
-/* Note that a file matches its line. `key` is the line's state_file_key. */
-void verify_edits_add_match(struct verify_edits *edits, const char *path, uint64_t key);
+/* Judge a job whose verdict is HASH_DONE. `algs` are the candidate algorithms of its line. */
+enum verify_edits_verdict verify_edits_judge(struct verify_edits *edits, const struct hash_job *job,
+					     uint32_t algs);
 
-/*
- * Return whether a file that does not match its line may have been edited. That depends on the
- * other files, so its verdict is then left to verify_edits_decide.
- */
-bool verify_edits_defer(struct verify_edits *edits, const char *path, uint64_t key);
-
-/* Pass each deferred file to fn. Call this once, after all files have been verified. */
+/* Pass each VERIFY_LATER file to fn. Call this once, after all files have been verified. */
 void verify_edits_decide(struct verify_edits *edits, verify_edits_fn *fn, void *context);
 
 #endif

@@ -74,11 +74,8 @@ void verify_expect(struct hash_job *job, const struct manifest_entry *entry, uin
 	memcpy(job->expected, entry->digest, sizeof(job->expected));
 }
 
-/*
- * Queue a job that verifies an entry's file, which is downloaded with --base. `key` identifies the
- * entry's line in the state file.
- */
-static void submit_job(struct verifier *v, const struct manifest_entry *entry, uint64_t key)
+/* Queue a job that verifies an entry's file, which is downloaded with --base. */
+static void submit_job(struct verifier *v, const struct manifest_entry *entry)
 {
 	const char *base = v->config->base;
 	struct verify_job *job;
@@ -94,7 +91,6 @@ static void submit_job(struct verifier *v, const struct manifest_entry *entry, u
 	else if (base != NULL && strchr(base, '@') != NULL) /* a URL may lack the base's password */
 		url = path_join(span_str(base), entry_name_relative_to(base, entry->name));
 	job = hash_pool_job(v->hash_pool, url == NULL ? entry->name : span_str(url));
-	job->key = key;
 	job->style = entry->style;
 	job->encoding = entry->encoding;
 	job->digest_size = entry->digest_size;
@@ -112,6 +108,8 @@ static void submit_job(struct verifier *v, const struct manifest_entry *entry, u
 	verify_expect(hash, entry, v->config->part_size);
 	hash->algs_guess = verify_guess_algs(v->config, &v->reader.parser, entry);
 	prefer_matched_algs(v, hash);
+	if (job->algs != 0 && entry->part_count == 0)
+		hash->algs |= v->edits.extra_algs;
 	hash_pool_submit(v->hash_pool);
 }
 
@@ -147,7 +145,7 @@ static bool find_variant(struct verifier *v, struct respelling *r, struct span *
  * whether it was. A later line may list that file under its exact name.
  */
 static bool defer_entry(struct verifier *v, struct respelling *r,
-			const struct manifest_entry *entry, uint64_t key)
+			const struct manifest_entry *entry)
 {
 	struct buf other = BUF_INIT(LIMIT_RECORD_BYTES);
 	struct span name = entry->name;
@@ -162,7 +160,6 @@ static bool defer_entry(struct verifier *v, struct respelling *r,
 	r->entries = mem_room(r->entries, r->count, &r->cap, sizeof(*copy));
 	copy = &r->entries[r->count++];
 	copy->entry = *entry;
-	copy->key = key;
 	copy->name = mem_copy(name.data, name.len);
 	copy->entry.name = span_of(copy->name, name.len);
 	buf_release(&other);
@@ -184,7 +181,7 @@ static void submit_deferred(struct verifier *v, struct respelling *r)
 		if (r == &v->normalized)
 			unicode_names_add(&v->folded.names, entry.name);
 		if (v->out->error == 0)
-			submit_job(v, &entry, r->entries[i].key);
+			submit_job(v, &entry);
 		mem_free(match);
 		mem_free(r->entries[i].name);
 	}
@@ -208,7 +205,7 @@ bool verifier_defer_missing(struct verifier *v, const struct verify_job *job)
 	if (hash->is_symlink || v->lookup != NULL || v->is_last_round)
 		return false;
 	memcpy(entry.digest, hash->expected, sizeof(entry.digest));
-	return defer_entry(v, &v->folded, &entry, job->key);
+	return defer_entry(v, &v->folded, &entry);
 }
 
 /* Verify a symbolic link. Links are listed together, so waiting for the files costs little. */
@@ -236,7 +233,6 @@ static void submit_entry(struct verifier *v, const struct entry_record *record, 
 {
 	const struct manifest_entry *entry = &record->entry;
 	const bool is_symlink = entry->target.len > 0;
-	uint64_t key;
 
 	if (!v->is_literal) {
 		unicode_names_add(&v->normalized.names, entry->name);
@@ -244,13 +240,12 @@ static void submit_entry(struct verifier *v, const struct entry_record *record, 
 	}
 	if (!select_entry(v, listed, entry->name))
 		return;
-	key = state_file_key(record->text); /* identifies the line in the state file */
 	if (is_symlink && v->config->base != NULL)
 		v->tally.ignored++; /* a web server does not show links */
 	else if (is_symlink)
 		check_symlink(v, entry);
-	else if (!defer_entry(v, &v->normalized, entry, key))
-		submit_job(v, entry, key);
+	else if (!defer_entry(v, &v->normalized, entry))
+		submit_job(v, entry);
 }
 
 /* Verify one of config->files. Its path is never respelled. */
@@ -262,7 +257,7 @@ static void submit_named(void *context, const struct manifest_entry *entry, uint
 	if (entry->is_unsupported)
 		report_unsupported(v, line, entry->name, "the algorithm is not supported");
 	else
-		submit_job(v, entry, 0);
+		submit_job(v, entry);
 }
 
 /* With config->files, only collect the entries. Those of the named files are verified last. */

@@ -17,18 +17,6 @@
 
 #include "base/banned.h"
 
-static bool differs_from_copy(const char *manifest)
-{
-	char *path = sidecars_path(manifest, SIDECAR_STATE SIDECAR_COPY);
-	struct manifest_identity copy, current;
-	const bool differs = manifest_identity_at(path, &copy) == 0 &&
-			     manifest_identity_at(manifest, &current) == 0 &&
-			     copy.checksum != current.checksum;
-
-	mem_free(path);
-	return differs;
-}
-
 /* Return whether an update has run in `directory`, or in the working directory if that is NULL. */
 static bool is_maintained_in(const char *directory, const char *manifest,
 			     const struct archive_history *history)
@@ -48,20 +36,18 @@ static bool is_maintained_in(const char *directory, const char *manifest,
 	return is_maintained;
 }
 
-/* Return whether a line has come back for good: its file has failed, was renamed, or exists. */
-static bool is_lost(const struct manifest_edit *edit, const struct manifest_edit_line *line)
+/* Return whether a line has come back, and its file has failed or exists. */
+static bool is_lost(const struct manifest_edit *edit, const struct manifest_edit_line *line,
+		    const struct subtree *tree)
 {
 	struct stat st;
 
-	if (!line->is_returned)
-		return false;
-	if (line->has_disputed_file || line_verdict_has_failed(edit, line))
-		return true;
-	return manifest_edit_was_lost(line) && subtree_lstat(&subtree_named, line->name, &st) == 0;
+	return line->source == SOURCE_LOST &&
+	       (line_verdict_has_failed(edit, line) || subtree_lstat(tree, line->name, &st) == 0);
 }
 
 static void collect_lost(const struct manifest_edit *edit, const struct verify_config *config,
-			 struct failure_sample *files)
+			 const struct subtree *tree, struct failure_sample *files)
 {
 	struct entry_selection only = { .paths = &config->only };
 	struct chdir_scope visit;
@@ -71,16 +57,20 @@ static void collect_lost(const struct manifest_edit *edit, const struct verify_c
 	for (size_t i = 0; i < edit->count; i++) {
 		const struct manifest_edit_line *line = &edit->items[i];
 
-		if (line->first == i && is_lost(edit, line) &&
+		if (line->first == i && is_lost(edit, line, tree) &&
 		    entry_name_select(&only, span_str(line->name)))
 			failure_sample_add(files, line->name);
 	}
 	chdir_leave(&visit);
 }
 
-static void log_loss(const char *manifest, const struct failure_sample *files)
+static void log_loss(const char *manifest, const struct failure_sample *files,
+		     bool is_merge_incomplete)
 {
-	if (files->count == 0)
+	if (files->count == 0 && is_merge_incomplete)
+		log_error("%s: the manifest has lost or changed lines, and its copy cannot be used",
+			  manifest);
+	else if (files->count == 0)
 		log_error("%s: the manifest has lost its end", manifest);
 	else
 		log_error("%s: the manifest has lost the recorded checksum of %llu file%s%s",
@@ -89,19 +79,20 @@ static void log_loss(const char *manifest, const struct failure_sample *files)
 	log_hint("run the usual update command, which takes the lines back, and verify again");
 }
 
-enum exit_code verify_lost_lines(const struct verify_config *config, const char *manifest,
-				 const struct state_source *state)
+enum exit_code verify_lost_lines(const struct verify_config *config, const char *name,
+				 const struct verify_edits *edits, const struct subtree *tree)
 {
-	const struct archive_history *history = &state->header.history;
+	const struct archive_history *history = &edits->source.header.history;
+	const char *manifest = edits->manifest;
 	const struct manifest_edit_options options = { .manifest = manifest };
 	struct verify_config own_tree = { .alg = config->alg,
 					  .only = config->only,
 					  .limits = config->limits };
-	struct failure_sample files = { .count = 0 };
+	struct failure_sample files = edits->hidden;
 	struct manifest_edit edit;
 	bool has_loss;
 
-	if (history->updated_s == 0 || !differs_from_copy(manifest))
+	if (history->updated_s == 0)
 		return EXIT_YES;
 	if (!is_maintained_in(NULL, manifest, history))
 		own_tree.directory = config->directory;
@@ -109,10 +100,11 @@ enum exit_code verify_lost_lines(const struct verify_config *config, const char 
 		return EXIT_YES; /* this is a copy of the archive, or the archive is elsewhere */
 	if (!manifest_edit_peek(&edit, &options, &own_tree))
 		return EXIT_YES;
-	collect_lost(&edit, &own_tree, &files);
-	has_loss = files.count > 0 || (edit.is_cut_off && config->only.count == 0);
+	collect_lost(&edit, &own_tree, tree, &files);
+	has_loss = files.count > 0 ||
+		   ((edit.is_cut_off || edit.is_merge_incomplete) && config->only.count == 0);
 	if (has_loss && !config->is_status)
-		log_loss(manifest, &files);
+		log_loss(name, &files, edit.is_merge_incomplete);
 	manifest_edit_release(&edit);
 	return has_loss ? EXIT_NO : EXIT_YES;
 }

@@ -9,14 +9,14 @@
 #define ENGINE_CKCHECK_CHECK_VERIFY_LOST_H
 
 #include "engine/ckcheck/check/verify.h"
-#include "engine/ckcheck/state/state_source.h"
+#include "engine/ckcheck/check/verify_edits.h"
 
 /*
- * Return EXIT_NO, after logging, if the local file `manifest` has lost such lines. `state` is its
- * open default state. Return EXIT_YES otherwise, and also unless an update maintains the manifest
- * in the working directory or in that of -C.
+ * Return EXIT_NO, after logging, if the manifest of `edits`, which differs from its copy, has lost
+ * such lines. Return EXIT_YES otherwise, and also unless an update maintains the manifest in the
+ * working directory or in that of -C. The files are looked up in `tree`.
  */
-enum exit_code verify_lost_lines(const struct verify_config *config, const char *manifest,
-				 const struct state_source *state);
+enum exit_code verify_lost_lines(const struct verify_config *config, const char *name,
+				 const struct verify_edits *edits, const struct subtree *tree);
 
 #endif

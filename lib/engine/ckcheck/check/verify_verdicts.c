@@ -86,31 +86,46 @@ static void write_verdict(struct verifier *v, const char *verdict, const struct 
 	mem_free(url);
 }
 
-/*
- * Count a file that differs, and return FAILED, or return NULL to leave it to verifier_on_deferred.
- */
-static const char *judge_mismatch(struct verifier *v, const struct verify_job *job)
+/* Count a file that is not OK, and return its verdict. */
+static const char *count_problem(struct verifier *v, enum verify_edits_verdict verdict)
 {
-	if (verify_edits_defer(&v->edits, job->hash.path, job->key))
-		return NULL;
-	v->tally.mismatched++;
-	/* Count the lines whose algorithm may have been misidentified, for the final hints. */
-	v->tally.md5 += job->algs == 1u << DIGEST_MD5 && job->hash.part_count == 0;
-	v->tally.untagged += (job->hash.algs_guess & DIGEST_SHA3_ALGS) != 0;
-	return "FAILED";
+	if (verdict == VERIFY_EDITED)
+		v->tally.edited++;
+	else
+		v->tally.mismatched++;
+	return verdict == VERIFY_EDITED ? "EDITED" : "FAILED";
 }
 
-void verifier_on_deferred(void *context, const char *listed, bool is_edit)
+/* Count a file that differs, and return its verdict, or NULL to leave it to verifier_on_deferred. */
+static const char *judge_mismatch(struct verifier *v, const struct verify_job *job)
+{
+	const enum verify_edits_verdict verdict =
+		verify_edits_judge(&v->edits, &job->hash, job->algs);
+
+	if (verdict == VERIFY_LATER)
+		return NULL;
+	/* Count the lines whose algorithm may have been misidentified, for the final hints. */
+	if (verdict == VERIFY_FAILED) {
+		v->tally.md5 += job->algs == 1u << DIGEST_MD5 && job->hash.part_count == 0;
+		v->tally.untagged += (job->hash.algs_guess & DIGEST_SHA3_ALGS) != 0;
+	}
+	return count_problem(v, verdict);
+}
+
+void verifier_on_deferred(void *context, const char *listed, enum verify_edits_verdict verdict,
+			  const char *alg)
 {
 	struct verifier *v = context;
 	const char *path = shown_path(v, listed);
 
-	verify_write_row(v->config, v->out, is_edit ? "EDITED" : "FAILED", path, NULL);
+	coverage_add_verdict(v->config->coverage, listed, verdict == VERIFY_OK);
+	if (verdict == VERIFY_OK) {
+		v->tally.good++;
+		verify_write_result(v->config, v->out, "OK", path, alg, NULL);
+		return;
+	}
+	verify_write_row(v->config, v->out, count_problem(v, verdict), path, NULL);
 	failure_sample_add(&v->tally.bad, path);
-	if (is_edit)
-		v->tally.edited++;
-	else
-		v->tally.mismatched++;
 }
 
 /* Return whether a line that was read as cksum has a 16-bit sum and a size in 512-byte blocks. */
@@ -155,20 +170,22 @@ static const char *report_mismatch(struct verifier *v, const struct verify_job *
 }
 
 /*
- * Count a file that matches its line, and remember its algorithm. Warn once if the name of the
- * manifest indicates another algorithm.
+ * Count a file that matches its line, remember its algorithm, and return "OK", or NULL to leave it
+ * to verifier_on_deferred. Warn once if the name of the manifest indicates another algorithm.
  */
-static void note_match(struct verifier *v, const struct verify_job *job)
+static const char *note_match(struct verifier *v, const struct verify_job *job)
 {
 	enum digest_id id = hash_match(&job->hash);
 
 	if (job->is_untagged && !v->is_misnamed)
 		v->is_misnamed =
 			entry_name_warn_misnamed(v->reader.name, v->reader.parser.algs_hint, id);
-	v->tally.good++;
-	verify_edits_add_match(&v->edits, job->hash.path, job->key);
 	if (id != DIGEST_COUNT)
 		v->tally.algs |= (uint32_t)1 << id;
+	if (verify_edits_judge(&v->edits, &job->hash, job->algs) == VERIFY_LATER)
+		return NULL;
+	v->tally.good++;
+	return "OK";
 }
 
 /* Write the verdict for a symbolic link that exists. */
@@ -201,9 +218,11 @@ static bool ignores_missing_file(const struct verifier *v, const struct hash_job
 void verifier_on_result(void *context, void *verify_job)
 {
 	struct verifier *v = context;
-	const struct hash_job *job = verify_job;
-	const char *verdict = "OK", *matched_alg = NULL;
+	struct hash_job *job = verify_job;
+	const char *verdict = NULL, *matched_alg = NULL;
 
+	if (job->verdict == HASH_MISSING) /* only the algorithms of its line describe it */
+		job->algs &= ~v->edits.extra_algs | ((struct verify_job *)verify_job)->algs;
 	if (job->verdict == HASH_MISSING && verifier_defer_missing(v, verify_job))
 		return;
 	if (verifier_is_audit(v) && v->listener->entry(v->listener->context, job)) {
@@ -217,14 +236,10 @@ void verifier_on_result(void *context, void *verify_job)
 			return;
 		}
 		matched_alg = hash_match_name(job);
-		if (matched_alg != NULL)
-			note_match(v, verify_job);
-		else
-			verdict = report_mismatch(v, verify_job);
-		if (verdict == NULL) { /* it may be an edit; verifier_on_deferred prints it later */
-			coverage_add_verdict(v->config->coverage, job->path, /* is_ok */ false);
-			return;
-		}
+		verdict = matched_alg != NULL ? note_match(v, verify_job)
+					      : report_mismatch(v, verify_job);
+		if (verdict == NULL)
+			return; /* verifier_on_deferred prints it later */
 		break;
 	case HASH_MISSING:
 		/* A Debian Release file may list files that a mirror lacks. Count them. */

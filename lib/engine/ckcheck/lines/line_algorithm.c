@@ -23,6 +23,8 @@ void manifest_edit_prepare_job(const struct manifest_edit *edit,
 	job->detects_writer = true;
 	/* Try the likely algorithms first, and the other candidates only after a mismatch. */
 	job->algs = likely != 0 ? likely : line->algs;
+	if (!line->has_extra)
+		job->algs |= edit->extra_algs;
 	job->algs_fallback = algs & ~job->algs;
 	/*
 	 * As a last resort, also try rare algorithms with this digest size. That does not apply to
@@ -35,6 +37,18 @@ void manifest_edit_prepare_job(const struct manifest_edit *edit,
 	job->expects_size = extra.has_size;
 	job->expected_size = extra.size;
 	memcpy(job->expected, line->digest.data, line->digest.len);
+}
+
+uint32_t manifest_edit_algs_read(const struct manifest_edit *edit,
+				 const struct manifest_edit_line *line, const struct hash_job *job)
+{
+	const enum digest_id matched = hash_match(job);
+
+	if (line->has_extra)
+		return 0;
+	/* After a mismatch, all candidates have been tried. */
+	return edit->extra_algs | (matched == DIGEST_COUNT ? line->algs | line->algs_fallback
+							   : (uint32_t)1 << matched);
 }
 
 static const char *unsupported_of(const struct manifest_edit *edit,

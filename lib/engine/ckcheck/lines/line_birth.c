@@ -40,8 +40,8 @@ bool line_birth_observe(struct manifest_edit_line *line, const struct subtree_fi
 	const uint32_t birth = hash_birth(file);
 	const struct stamp now = stamp_of(&file->st);
 
-	/* The recorded birth is that of the failed file, but this one has been verified. */
-	if (line->stamp.has_former_inode && stamp_equal(&now, &line->stamp))
+	/* The recorded birth is that of a former file, but this one has been verified. */
+	if (stamp_lacks_inode(&line->stamp) && stamp_equal(&now, &line->stamp))
 		line->birth = birth;
 	if (line->birth == birth)
 		return false;
@@ -116,14 +116,7 @@ bool line_birth_is_original(const struct manifest_edit_line *line, struct subtre
 	       !is_replacement(line, &file);
 }
 
-uint32_t line_birth_of_path(const struct subtree *tree, const char *path)
+uint32_t line_birth_of(const struct subtree_file *file)
 {
-	struct subtree_cursor cursor;
-	struct subtree_file file;
-	int r;
-
-	subtree_cursor_init(&cursor, tree);
-	r = subtree_cursor_examine(&cursor, path, &file);
-	subtree_cursor_release(&cursor);
-	return r == 0 && file.birth_ns != 0 ? hash_birth(&file) : 0;
+	return file->birth_ns != 0 ? hash_birth(file) : 0;
 }

@@ -37,7 +37,7 @@ bool line_birth_is_replaced(const struct manifest_edit *edit, size_t index);
 /* Return whether the line's file exists now, and has not been replaced since the last update. */
 bool line_birth_is_original(const struct manifest_edit_line *line, struct subtree_cursor *cursor);
 
-/* Return the hash of a file's birth time, or 0 if it has none or cannot be examined. */
-uint32_t line_birth_of_path(const struct subtree *tree, const char *path);
+/* Return the hash of a file's birth time, or 0 if it has none. */
+uint32_t line_birth_of(const struct subtree_file *file);
 
 #endif

@@ -5,18 +5,14 @@
  * If the checksum does not match, the file's metadata from after the read decides between an edit
  * and corruption. With the metadata from before the read, an edit made in the meantime would look
  * like corruption.
- *
- * A "copy" is a set of files that got new mtimes from a program such as `cp -r`. In a copy, a newer
- * mtime does not prove an edit (state/change.h).
  */
 #include "engine/ckcheck/lines/line_verdict.h"
 
 #include <errno.h>
 #include <sys/stat.h>
 
-#include "base/mem.h"
-#include "engine/ckcheck/lines/line_identity.h"
 #include "engine/ckcheck/state/racy.h"
+#include "os/clock.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -47,64 +43,58 @@ void line_verdict_set_restored(struct manifest_edit *edit, struct manifest_edit_
 		then.has_former_inode || (then.has_failed && !line->is_only_wanted);
 
 	manifest_edit_set_verified(edit, line, stamp);
-	if (!was_damaged || stamp_is_none(&then) || then.inode == stamp.inode)
-		return; /* no known damaged file has been replaced by another inode */
+	if (stamp_is_none(&then) || then.inode == stamp.inode)
+		return;
+	if (!was_damaged && !line->is_replaced)
+		return; /* the file system has only renumbered the file */
 	if (edit->mode == EDIT_MANIFEST || edit->history.updated_s == 0)
-		return; /* no later update will have to look for the damaged file */
-	/* Keep the identity of the damaged file, which update may find under another name. */
+		return; /* no later update will have to look for the former file */
 	line->stamp.inode = then.inode;
 	line->stamp.birth = then.birth;
-	line->stamp.has_former_inode = true;
+	line->stamp.has_former_inode = was_damaged;
+	line->stamp.may_have_former_inode = !was_damaged;
 }
 
-/* Record that a file matches its line. `before` is its stamp from before the read. */
+/* Record that a file matches its line. `stamp` is from before the read, and has its access. */
 static void record_match(struct manifest_edit *edit, struct manifest_edit_line *line,
-			 const struct hash_job *job, const struct stamp *before)
+			 const struct stamp *stamp)
 {
-	enum digest_id alg = hash_match(job);
+	if ((line->marks & MARK_TOUCHED) == 0)
+		line->marks = copy_evidence_marks(stamp, &line->stamp, /* is_changed */ false,
+						  clock_wall_ms());
+	line_verdict_set_restored(edit, line, *stamp);
+}
 
+/* Leave the verdict for a file that was read to line_verdict_settle. */
+static void defer(struct judgement *later, const struct manifest_edit_line *line,
+		  const struct hash_job *job, const struct stamp *stamp)
+{
+	const struct manifest_edit *edit = later->lines;
+	uint8_t buffer[DIFFERENCE_DIGESTS_BYTES];
+	struct difference d = difference_of_job(job, (size_t)(line - edit->items), stamp,
+						manifest_edit_algs_read(edit, line, job), buffer);
+
+	d.matches_line = hash_match_name(job) != nullptr;
+	(void)judgement_add_file(later, &d, /* is_read */ true);
+}
+
+static enum file_condition on_match(struct manifest_edit *edit, struct manifest_edit_line *line,
+				    const struct hash_job *job, const struct stamp *before,
+				    struct judgement *later)
+{
+	const enum digest_id alg = hash_match(job);
+	/* A write through mmap may change no timestamp. */
+	struct stamp stamp = racy_stamp(before, job->has_writer);
+
+	stamp.access = job->access;
 	if (alg != DIGEST_COUNT)
 		edit->verified_algs |= (uint32_t)1 << alg;
-	if ((line->marks & MARK_TOUCHED) == 0)
-		line->marks = copy_evidence_marks(before, &line->stamp, /* is_changed */ false);
-	/* A write through mmap may change no timestamp. */
-	line_verdict_set_restored(edit, line, racy_stamp(before, job->has_writer));
-	line->stamp.access = job->access;
-}
-
-/* Return whether a listed file with other contents was renamed, unchanged, over the line's file. */
-static bool is_moved_over(struct manifest_edit *edit, const struct manifest_edit_line *line,
-			  const struct stamp *now)
-{
-	const struct span digest = edit->items[line->first].digest;
-	const struct manifest_edit_line *other = NULL;
-
-	if (stamp_is_none(&line->stamp) || now->inode == line->stamp.inode)
-		return false; /* nothing shows that the name now leads to another file */
-	while ((other = line_identity_next(edit, now->inode, digest, other)) != NULL)
-		if (other->stamp.mtime_ns == now->mtime_ns && other->stamp.size == now->size)
-			return true;
-	return false;
-}
-
-/*
- * Classify the change of a mismatching file as change_judge does. If the metadata leaves it in
- * doubt, but a rename explains the change, return CHANGE_EDIT, which leaves the file to update.
- */
-static enum change_kind judge(struct manifest_edit *edit, const struct manifest_edit_line *line,
-			      const struct stamp *now, const struct copy_evidence *copies)
-{
-	const enum change_kind kind =
-		change_judge(&edit->tree, line->name, now, &line->stamp, copies);
-
-	if (kind == CHANGE_CORRUPTION || kind == CHANGE_EDIT || kind == CHANGE_AFTER_FAILURE)
-		return kind; /* a rename would not change this result */
-	if (edit->history.updated_s == 0)
-		return kind; /* no update maintains this tree */
-	if ((line->marks & MARK_WAITING) != 0 && stamp_age(now, &line->stamp) != STAMP_SAME)
-		return CHANGE_EDIT; /* update has found the entry's file under another name */
-	/* If another listed file was renamed over this one, the next update records that move. */
-	return is_moved_over(edit, line, now) ? CHANGE_EDIT : kind;
+	if (later != nullptr && judgement_doubts_line(edit, line)) {
+		defer(later, line, job, &stamp);
+		return CONDITION_EDITED;
+	}
+	record_match(edit, line, &stamp);
+	return CONDITION_GOOD;
 }
 
 /* Get the current stamp of a line's file, with its access. Return 0 or a negative errno. */
@@ -131,50 +121,42 @@ void line_verdict_fail_job(struct hash_job *job, int error)
 	(void)subtree_explain(&job->err, error);
 }
 
-/* Return whether the mismatching file at the line's name must not become the entry's own file. */
-static bool is_stranger(struct manifest_edit *edit, const struct manifest_edit_line *line,
-			const struct stamp *now)
-{
-	const struct stamp *then = &line->stamp;
-
-	if (stamp_is_none(then) ||
-	    line_identity_compare(&edit->tree, line->name, now, then) != IDENTITY_OTHER)
-		return false;
-	if (line_identity_has_other_entry(edit, line, now))
-		return true;
-	/* With the same size and mtime, it is a copy of the failed file, as on a new disk. */
-	return then->has_failed && (now->size != then->size || stamp_age(now, then) != STAMP_SAME);
-}
-
-/*
- * Like line_verdict_set_failed, but leave the entry with its own file if another one has the name
- * now. Only an update can tell which files were renamed.
- */
-static void record_mismatch(struct manifest_edit *edit, struct manifest_edit_line *line,
-			    const struct stamp *now, enum change_kind kind)
+/* Record that a file differs, and was not edited unless a rename explains the difference. */
+static enum file_condition on_mismatch(struct manifest_edit *edit, struct manifest_edit_line *line,
+				       const struct hash_job *job, const struct stamp *now,
+				       enum change_kind kind, struct judgement *later)
 {
 	const struct stamp then = line->stamp;
-	const bool must_keep_identity = is_stranger(edit, line, now);
+	const bool is_maintained = edit->history.updated_s != 0;
 
+	if (later != nullptr && is_maintained &&
+	    !archive_is_in_place(now, &then, clock_wall_ms())) {
+		defer(later, line, job, now);
+		(void)set_condition(edit, line,
+				    then.has_failed ? CONDITION_DOUBTFUL : CONDITION_EDITED);
+		return CONDITION_EDITED;
+	}
 	line_verdict_set_failed(edit, line, now, kind);
-	if (must_keep_identity) {
+	/* Without the other files, nothing shows that the entry's own file is gone. */
+	if (is_maintained && !stamp_is_none(&then) && kind != CHANGE_CORRUPTION &&
+	    now->inode != then.inode) {
 		line->stamp.inode = then.inode;
 		line->stamp.birth = then.birth;
 		line->stamp.size = then.size;
 	}
+	return (enum file_condition)line->condition;
 }
 
 enum file_condition line_verdict_record(struct manifest_edit *edit, struct manifest_edit_line *line,
-					struct hash_job *job, const struct stamp *before)
+					struct hash_job *job, const struct stamp *before,
+					struct judgement *later)
 {
 	enum change_kind kind;
 	bool changed_during_read;
 	struct stamp now = { .size = 0 };
 
-	if (job->verdict == HASH_DONE && hash_match_name(job) != NULL) {
-		record_match(edit, line, job, before);
-		return CONDITION_GOOD;
-	}
+	if (job->verdict == HASH_DONE && hash_match_name(job) != NULL)
+		return on_match(edit, line, job, before, later);
 	/* The file differs, or was unstable. Get its stamp from after the read. */
 	if (job->verdict != HASH_MISSING && job->verdict != HASH_UNREADABLE) {
 		const int r = examine(edit, line, &now);
@@ -188,68 +170,99 @@ enum file_condition line_verdict_record(struct manifest_edit *edit, struct manif
 		line_verdict_set_unreadable(edit, line, job);
 		return CONDITION_UNREADABLE;
 	}
-	kind = judge(edit, line, &now, NULL);
-	if (kind == CHANGE_EDIT)
-		return set_condition(edit, line, CONDITION_EDITED);
-	/* It is no edit. But only a file that held still during the read is known to differ. */
+	kind = stamp_judge(&edit->tree, line->name, &now, &line->stamp);
+	/* Only a file that held still during the read is known to differ. */
 	changed_during_read = job->verdict != HASH_DONE || now.mtime_ns != before->mtime_ns ||
 			      now.inode != before->inode || now.size != before->size;
-	if (changed_during_read)
-		line_verdict_set_unreadable(edit, line, job);
+	if (kind == CHANGE_EDIT) {
+		if (later != nullptr && job->verdict == HASH_DONE)
+			defer(later, line, job, &now);
+		return set_condition(edit, line, CONDITION_EDITED);
+	}
+	if (!changed_during_read)
+		return on_mismatch(edit, line, job, &now, kind, later);
+	line_verdict_set_unreadable(edit, line, job);
+	return CONDITION_UNREADABLE;
+}
+
+void line_verdict_set_damaged(struct judgement *j, struct manifest_edit_line *line,
+			      const struct archive_observation *file, bool has_walked)
+{
+	line_verdict_set_failed(j->lines, line, &file->stamp, file->reason);
+	line->stamp = archive_failed_stamp(&j->core, file, has_walked);
+	if (line->stamp.birth == 0) /* the file system has no birth times */
+		line->stamp.birth = line->birth;
+}
+
+/* Record the verdict of the core for one line of a file. No entry follows its file here. */
+static void settle_line(struct judgement *j, const struct archive_observation *file,
+			struct manifest_edit_line *line)
+{
+	if (file->verdict != ARCHIVE_DAMAGED && file->has_line)
+		record_match(j->lines, line, &file->stamp);
+	else if (!file->has_line && line->condition == CONDITION_GOOD)
+		return; /* only another line of the entry differs */
+	else if (file->verdict != ARCHIVE_DAMAGED)
+		(void)set_condition(j->lines, line, CONDITION_EDITED);
+	else if (file->origin == ARCHIVE_NONE)
+		line_verdict_set_damaged(j, line, file, /* has_walked */ false);
 	else
-		record_mismatch(edit, line, &now, kind);
-	return (enum file_condition)line->condition;
+		(void)set_condition(j->lines, line, CONDITION_DOUBTFUL);
 }
 
-/*
- * Count each existing file in `copies`, as evidence for or against a copy. A file with a newer
- * mtime counts as changed until it has been seen to match.
- */
-static void count_files(const struct manifest_edit *edit, struct copy_evidence *copies)
+/* Remember that the file of an entry is damaged, and has another name. */
+static void fail_origin(struct judgement *j, const struct archive_record *origin)
 {
-	for (size_t i = 0; i < edit->count; i++) {
-		const struct manifest_edit_line *line = &edit->items[i];
-		struct stamp now;
-		uint8_t marks;
+	size_t index = origin->tag;
 
-		if (line->first != i || examine(edit, line, &now) < 0)
-			continue;
-		marks = copy_evidence_marks(&now, &line->stamp, /* is_changed */ true);
-		copy_evidence_count(copies, line->name, marks != 0 ? marks : line->marks);
-	}
+	do {
+		struct manifest_edit_line *line = &j->lines->items[index];
+
+		if (origin->place != PLACE_INTACT) {
+			mark_failed(j->lines, line);
+		} else if (line->stamp.may_have_former_inode) { /* its name has been restored */
+			line->stamp.may_have_former_inode = false;
+			line->stamp.has_former_inode = true;
+		}
+		index = line->next;
+	} while (index != 0);
 }
 
-void line_verdict_settle_edits(struct manifest_edit *edit)
+bool line_verdict_settle(struct judgement *j, bool is_partial)
 {
+	const bool is_maintained = j->lines->history.updated_s != 0;
+	bool has_renames = false;
+
+	if (j->core.file_count == 0)
+		return false;
+	j->core.ignores_renames = !is_maintained;
+	if (is_partial || !is_maintained)
+		judgement_add_open_records(j);
+	else
+		judgement_survey(j);
 	/* A tree on which no update has ever run counts as a copy as a whole. */
-	struct copy_evidence copies = { .is_whole_tree = edit->history.updated_s == 0 };
-	bool has_edits = false;
+	if (!is_partial)
+		judgement_count_copies(j, /* is_whole_tree */ !is_maintained);
+	judgement_finish(j);
+	for (size_t i = 0; i < j->core.record_count; i++) {
+		const struct archive_record *record = &j->core.records[i];
 
-	for (size_t i = 0; i < edit->count; i++)
-		if (edit->items[i].condition == CONDITION_EDITED) {
-			copy_evidence_watch(&copies, edit->items[i].name);
-			has_edits = true;
-		}
-	/* Collect the evidence from all files, and then judge each edited file by it. */
-	if (has_edits)
-		count_files(edit, &copies);
-	for (size_t i = 0; i < edit->count && has_edits; i++) {
-		struct manifest_edit_line *line = &edit->items[i];
-		struct stamp now;
-		int r;
-
-		if (line->condition != CONDITION_EDITED)
-			continue;
-		r = examine(edit, line, &now);
-		if (subtree_is_unknown(r)) { /* an error other than that the file is gone */
-			subtree_log_error(line->name, r);
-			(void)set_condition(edit, line, CONDITION_UNREADABLE);
-			line->is_denied = r == -EACCES || r == -EPERM;
-		} else if (r == 0 && judge(edit, line, &now, &copies) == CHANGE_IN_COPY) {
-			record_mismatch(edit, line, &now, CHANGE_IN_COPY);
-		}
+		if (record->fate == FATE_FAIL)
+			line_verdict_fail_displaced(j->lines, record->tag);
+		if (record->fate == FATE_DAMAGED)
+			fail_origin(j, record);
+		has_renames |= record->trace != TRACE_NONE || record->is_blocked;
 	}
-	copy_evidence_release(&copies);
+	for (size_t i = 0; i < j->core.file_count; i++) {
+		const struct archive_observation *file = &j->core.files[i];
+		size_t index = file->tag;
+
+		do {
+			settle_line(j, file, &j->lines->items[index]);
+			index = j->lines->items[index].next;
+		} while (index != 0);
+	}
+	return has_renames;
 }
 
 static bool looks_changed(const struct stat *st, const struct stamp *then)
@@ -279,44 +292,6 @@ void line_verdict_set_wanted(struct manifest_edit *edit, struct manifest_edit_li
 	(void)set_condition(edit, line, r == 0 ? CONDITION_DOUBTFUL : CONDITION_MISSING);
 }
 
-void line_verdict_push(struct line_stack *stack, size_t index)
-{
-	stack->items = mem_room(stack->items, stack->count, &stack->cap, sizeof(stack->items[0]));
-	stack->items[stack->count++] = index;
-}
-
-/*
- * Return whether the file at `path`, whose stamp is `now`, was renamed from the name of `old`. If
- * that name is missing, a possible identity is enough. If it has a file, the identity must be
- * certain, because a program that saves a file by a rename frees its inode for reuse.
- */
-static bool was_renamed_from(const struct manifest_edit *edit, const struct manifest_edit_line *old,
-			     const char *path, const struct stamp *now)
-{
-	const enum line_identity identity =
-		line_identity_compare(&edit->tree, path, now, &old->stamp);
-	struct stamp successor; /* of the file that has the old name now */
-	int r;
-
-	if (identity == IDENTITY_OTHER)
-		return false;
-	r = examine(edit, old, &successor);
-	if (r < 0)
-		return subtree_is_missing(&edit->tree, r);
-	return identity == IDENTITY_SAME && successor.inode != now->inode;
-}
-
-/* Return whether `old` only describes an earlier version of the file that `entry` has recorded. */
-static bool is_superseded(const struct manifest_edit *edit, const struct manifest_edit_line *old,
-			  const struct manifest_edit_line *entry, const char *path,
-			  const struct stamp *now)
-{
-	if (old->stamp.has_failed)
-		return false; /* its checksum is still needed */
-	return (int64_t)old->stamp.mtime_ns < (int64_t)entry->stamp.mtime_ns &&
-	       line_identity_compare(&edit->tree, path, now, &entry->stamp) == IDENTITY_SAME;
-}
-
 void line_verdict_fail_displaced(struct manifest_edit *edit, size_t index)
 {
 	struct stamp ignored;
@@ -328,34 +303,6 @@ void line_verdict_fail_displaced(struct manifest_edit *edit, size_t index)
 				    is_name_in_use ? CONDITION_DOUBTFUL : CONDITION_MISSING);
 		index = edit->items[index].next;
 	} while (index != 0);
-}
-
-void line_verdict_block_displaced(struct manifest_edit *edit, const char *path,
-				  const struct manifest_edit_line *entry, bool must_fail,
-				  struct line_stack *displaced)
-{
-	const struct manifest_edit_line *old = NULL;
-	struct stamp now;
-	struct stat st;
-
-	if (subtree_stat_regular(&edit->tree, path, &st) < 0)
-		return;
-	now = stamp_of(&st);
-	if (stamp_equal(&now, &entry->stamp))
-		return; /* it is the file that has matched `entry` */
-	/* The checksum of `entry` is kept under `path`, so only others can be lost. */
-	while ((old = line_identity_next(edit, now.inode, entry->digest, old)) != NULL) {
-		if (old->state == LINE_REMOVED || old->is_excluded)
-			continue; /* an intact copy has taken the entry, or it is excluded */
-		if (is_superseded(edit, old, entry, path, &now))
-			continue;
-		if (!was_renamed_from(edit, old, path, &now))
-			continue;
-		if (must_fail)
-			line_verdict_fail_displaced(edit, old->first);
-		edit->items[old->first].is_blocked = true;
-		line_verdict_push(displaced, old->first);
-	}
 }
 
 void line_verdict_set_failed(struct manifest_edit *edit, struct manifest_edit_line *line,

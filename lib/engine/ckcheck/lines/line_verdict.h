@@ -10,22 +10,26 @@
 #ifndef ENGINE_CKCHECK_LINES_LINE_VERDICT_H
 #define ENGINE_CKCHECK_LINES_LINE_VERDICT_H
 
-#include "engine/ckcheck/lines/manifest_edit.h"
+#include "core/archive/change.h"
+#include "engine/ckcheck/lines/judgement.h"
 #include "engine/ckcheck/scan/failure_sample.h"
-#include "engine/ckcheck/state/change.h"
 
 /*
  * Record the result of a job from manifest_edit_prepare_job, whose verdict must not be
  * HASH_UNKNOWN. `before` is the file's stamp from before the read, as racy_stamp returns it.
  * Return what was found: a file that changed during the read is CONDITION_EDITED if it counts as
  * edited, and otherwise CONDITION_UNREADABLE. A failed lookup is recorded in the job.
+ *
+ * If the verdict depends on other files, and `later` is not NULL, the file is added there, and the
+ * result is CONDITION_EDITED until line_verdict_settle.
  */
 enum file_condition line_verdict_record(struct manifest_edit *edit, struct manifest_edit_line *line,
-					struct hash_job *job, const struct stamp *before);
+					struct hash_job *job, const struct stamp *before,
+					struct judgement *later);
 
 /*
- * Like manifest_edit_set_verified, for a file that may have taken the name of a failed one. That
- * file may only have been set aside, so the line keeps its inode (has_former_inode in stamp.h).
+ * Like manifest_edit_set_verified, for a file that may have taken the name of another one. That
+ * file may only have been set aside, so outside an update the line keeps its inode.
  */
 void line_verdict_set_restored(struct manifest_edit *edit, struct manifest_edit_line *line,
 			       struct stamp stamp);
@@ -34,10 +38,10 @@ void line_verdict_set_restored(struct manifest_edit *edit, struct manifest_edit_
 void line_verdict_fail_job(struct hash_job *job, int error);
 
 /*
- * Judge the files that are CONDITION_EDITED again, now that the other files show whether they are
- * part of a copy.
+ * Judge the files that line_verdict_record has left to `j`, and record their conditions. With
+ * is_partial, do not examine the other files. Return whether any file seems to have been renamed.
  */
-void line_verdict_settle_edits(struct manifest_edit *edit);
+bool line_verdict_settle(struct judgement *j, bool is_partial);
 
 /*
  * Record that the user has asked for the line's file to be restored. That is a report of damage, so
@@ -46,26 +50,12 @@ void line_verdict_settle_edits(struct manifest_edit *edit);
 void line_verdict_set_wanted(struct manifest_edit *edit, struct manifest_edit_line *line,
 			     struct subtree_cursor *cursor);
 
-/* The indexes of the first lines of some entries. Start with zeros, and free `items`. */
-struct line_stack {
-	size_t *items;
-	size_t count, cap;
-};
-
-void line_verdict_push(struct line_stack *stack, size_t index);
-
 /* Fail the entry whose first line has this index, because its file no longer has its name. */
 void line_verdict_fail_displaced(struct manifest_edit *edit, size_t index);
 
-/*
- * Set is_blocked for each entry whose file was renamed to `path`, and push it onto `displaced`.
- * Call this for a name that keeps the checksum of `entry` although its file may not match. If a
- * restore of that name is likely to overwrite the file, set `must_fail`, so that the displaced
- * entries fail and keep their checksums even then.
- */
-void line_verdict_block_displaced(struct manifest_edit *edit, const char *path,
-				  const struct manifest_edit_line *entry, bool must_fail,
-				  struct line_stack *displaced);
+/* Give a line the failure of a file that the core has found damaged; see archive_failed_stamp. */
+void line_verdict_set_damaged(struct judgement *j, struct manifest_edit_line *line,
+			      const struct archive_observation *file, bool has_walked);
 
 /* Record that the line's file, whose stamp is `now`, differs and was not edited. */
 void line_verdict_set_failed(struct manifest_edit *edit, struct manifest_edit_line *line,

@@ -136,7 +136,7 @@ struct manifest_edit_line *manifest_edit_append_line(struct manifest_edit *edit,
 	*line = *source;
 	line->first = (uint32_t)edit->count - 1;
 	line->next = 0;
-	if (line->name != NULL && !line->is_symlink && !line->is_disputed)
+	if (line->name != NULL && !line->is_symlink)
 		index_last_line(edit);
 	return line;
 }
@@ -243,6 +243,7 @@ void manifest_edit_set_verified(struct manifest_edit *edit, struct manifest_edit
 void manifest_edit_forget_history(struct manifest_edit *edit)
 {
 	edit->is_copied_state |= edit->history.tree.home != 0; /* a damaged header has no home */
+	edit->is_copied_archive |= edit->history.updated_s != 0;
 	edit->history = (struct archive_history){ .created_s = edit->history.created_s,
 						  .stops = edit->history.stops };
 	for (size_t i = 0; i < edit->count; i++) {

@@ -36,6 +36,15 @@ enum manifest_edit_state {
 	LINE_REMOVED /* not written, nor are later lines of the same file */
 };
 
+/* How a line relates to the manifest as it was found (archive/manifest_merge.h). */
+enum manifest_edit_source : uint8_t {
+	SOURCE_RECORDED, /* the manifest and its copy agree */
+	SOURCE_FOREIGN, /* another program has added this name */
+	SOURCE_LOST, /* the line is from the copy, and the manifest lacks its name */
+	SOURCE_ALTERED, /* the line is from the copy, and the manifest has other checksums */
+	SOURCE_SUPERSEDED /* it was altered, but an update has recorded an edit since */
+};
+
 /* What the caller may write. */
 enum manifest_edit_mode {
 	EDIT_MANIFEST, /* the manifest and the state, as update does */
@@ -79,31 +88,18 @@ struct manifest_edit_line {
 	uint8_t encoding; /* enum manifest_encoding */
 	uint8_t condition; /* enum file_condition */
 	uint8_t state; /* enum manifest_edit_state */
-	uint8_t marks; /* evidence of a copy, kept until an update has used it (state/change.h) */
+	uint8_t marks; /* evidence of a copy, kept until an update has used it (archive/change.h) */
 	uint8_t mount_level; /* where its mount point is; 0 if unknown (state/witness.h) */
 	uint8_t root_depth; /* where its root in the tree ends (subtree_root_depth) */
+	enum manifest_edit_source source;
 	bool omits_digits : 1; /* private: the text lacks its start, the digest in lower case */
 	bool has_extra : 1; /* see manifest_edit_extra_of */
 	bool has_record : 1; /* the state has a record of this line */
-	bool is_returned : 1; /* the manifest had lost this line (manifest_merge.h) */
-	bool is_converted : 1; /* is_returned, but the manifest lists it with another algorithm */
-	bool is_foreign : 1; /* another program has added this name (manifest_merge.h) */
-	bool is_disputed : 1; /* its file seems to be that of another entry (manifest_merge.h) */
-	bool has_disputed_file : 1; /* in a first line: a disputed line seems to list its file */
 	bool is_symlink : 1; /* see manifest_edit_target */
 	bool is_denied : 1; /* CONDITION_UNREADABLE is due only to a lack of permission */
 	bool is_replaced : 1; /* the file is not the one that the last finished update saw */
 	bool has_lost_verification : 1; /* this run has found another birth than the verified one */
-	bool is_searched : 1; /* it was lost, and update has walked a directory above its name */
-	bool is_reached : 1; /* in a first line: update's walk has found the file by this name */
-	bool is_excluded : 1; /* in a first line: LINE_MISSING is due to update's --exclude */
-	bool is_emptied : 1; /* this update has failed it only because its file became empty */
 	bool is_only_wanted : 1; /* it counts as failed only because this run is to restore it */
-	bool is_origin : 1; /* in a first line: this update has found its file by another name */
-	bool is_vacated : 1; /* like is_origin, and the file by that other name is intact */
-	bool is_blocked : 1; /* in a first line: its file has moved to a name that is held */
-	bool is_held : 1; /* in a first line: the file at its name cannot be recorded by this run */
-	bool is_change_reported : 1, is_failure_reported : 1; /* set only in a file's first line */
 };
 
 /* The parts of an entry that only formats which cannot be updated have. */
@@ -118,6 +114,9 @@ struct manifest_edit {
 	size_t count;
 	size_t loaded_count; /* lines that were read; those after them were added */
 	uint32_t verified_algs; /* bit set of the algorithms by which files have matched */
+	/* If another program has brought in other algorithms, every read computes these too. */
+	uint32_t extra_algs;
+	struct manifest_edit *received; /* in that case, for an update: the lines that it found */
 	enum manifest_style style; /* style of the last entry */
 	enum manifest_encoding encoding; /* likewise; added entries get this encoding */
 	bool has_dot_prefix; /* names start with "./" */
@@ -136,6 +135,7 @@ struct manifest_edit {
 	bool has_current_copy; /* STATE.manifest has the contents of the manifest */
 	bool is_other_tree; /* manifest_tree_open has found that the state is not for this tree */
 	bool is_copied_state; /* verifications of another copy have been forgotten */
+	bool is_copied_archive; /* an update has maintained that other copy */
 	/*
 	 * EXIT_MALFORMED if manifest_edit_read has reported and skipped malformed lines, which it
 	 * does in every mode but EDIT_MANIFEST. The caller includes this in its exit status.
@@ -151,10 +151,6 @@ struct manifest_edit {
 	struct arena arena; /* private, like all fields below */
 	size_t cap;
 	struct key_table names; /* name without "./" -> its first line */
-	struct {
-		uint32_t *buckets, *next, *next_distinct;
-		size_t count;
-	} inodes; /* the index of line_identity.c; empty until it is needed */
 	struct manifest_identity identity; /* of the manifest as it was read or last saved */
 	struct state_lock
 		locks[2]; /* next to the manifest, and next to a state that is elsewhere */
@@ -221,7 +217,7 @@ struct manifest_edit_line *manifest_edit_append_record(struct manifest_edit *edi
 
 /*
  * Append a line that was taken out of `edit`, or whose text is in the arena of `edit`, together
- * with its record. This does not count as a change. A disputed line cannot be found by its name.
+ * with its record. This does not count as a change.
  */
 struct manifest_edit_line *manifest_edit_append_line(struct manifest_edit *edit,
 						     const struct manifest_edit_line *source);
@@ -274,11 +270,9 @@ void manifest_edit_forget_history(struct manifest_edit *edit);
 void manifest_edit_prepare_job(const struct manifest_edit *edit,
 			       const struct manifest_edit_line *line, struct hash_job *job);
 
-/* Return whether the line has returned for another reason than a change of its algorithm. */
-static inline bool manifest_edit_was_lost(const struct manifest_edit_line *line)
-{
-	return line->is_returned && !line->is_converted;
-}
+/* Return the algorithms, as a bit set, whose digests such a job has computed if it is HASH_DONE. */
+uint32_t manifest_edit_algs_read(const struct manifest_edit *edit,
+				 const struct manifest_edit_line *line, const struct hash_job *job);
 
 /* Return whether the line will be written when the manifest is saved. */
 bool manifest_edit_is_retained(const struct manifest_edit *edit,

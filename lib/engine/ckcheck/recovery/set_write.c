@@ -20,6 +20,7 @@
 #include "codec/crc/crc.h"
 #include "codec/hex.h"
 #include "collections/map.h"
+#include "core/archive/change.h"
 #include "engine/ckcheck/lines/line_verdict.h"
 #include "engine/ckcheck/par2/protect_write.h"
 #include "engine/ckcheck/recovery/grouping.h"
@@ -29,7 +30,6 @@
 #include "engine/ckcheck/recovery/set_links.h"
 #include "engine/ckcheck/repair/slices.h"
 #include "engine/ckcheck/scan/hash_pool.h"
-#include "engine/ckcheck/state/change.h"
 #include "os/file.h"
 #include "os/log.h"
 #include "os/random.h"
@@ -113,7 +113,7 @@ static void record_failure(struct manifest_edit *lines, const struct input_job *
 	 * that changed while it was read (HASH_UNSTABLE) counts as edited.
 	 */
 	if (job->hash.verdict == HASH_DONE)
-		kind = change_judge(&lines->tree, job->input->path, &now, &line->stamp, NULL);
+		kind = stamp_judge(&lines->tree, job->input->path, &now, &line->stamp);
 	if (job->hash.verdict == HASH_MISSING) {
 		line_verdict_set_missing(lines, line);
 	} else if (job->hash.verdict != HASH_DONE && job->hash.verdict != HASH_UNSTABLE) {

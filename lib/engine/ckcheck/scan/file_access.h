@@ -8,13 +8,9 @@
 #include <stdint.h>
 #include <sys/stat.h>
 
-struct subtree;
+#include "core/archive/stamp.h"
 
-struct file_access {
-	uint32_t uid, gid;
-	uint16_t mode; /* the type and the plain mode (os/permissions.h); 0 if unknown */
-	uint8_t acl_rights; /* the most that an ACL grants to any user but the owner, from 0 to 7 */
-};
+struct subtree;
 
 /* Return the access for the result of stat(2), for a file without an ACL. */
 static inline struct file_access file_access_of(const struct stat *st)

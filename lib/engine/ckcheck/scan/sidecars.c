@@ -111,8 +111,8 @@ void sidecars_add_manifest(struct sidecars *sidecars, const char *manifest)
 
 void sidecars_add_state(struct sidecars *sidecars, const char *state)
 {
-	static const char *const ends[] = { "", SIDECAR_LOCK, SIDECAR_PENDING, SIDECAR_LOG,
-					    SIDECAR_COPY };
+	static const char *const ends[] = { "",          SIDECAR_LOCK, SIDECAR_PENDING,
+					    SIDECAR_LOG, SIDECAR_COPY, SIDECAR_FAILED };
 
 	for (size_t i = 0; i < ARRAY_COUNT(ends); i++) {
 		char *path = sidecars_path(state, ends[i]);
@@ -155,6 +155,7 @@ bool sidecars_has_name(const struct sidecars *sidecars, const char *path)
 						SIDECAR_STATE SIDECAR_PENDING,
 						SIDECAR_STATE SIDECAR_LOG,
 						SIDECAR_STATE SIDECAR_COPY,
+						SIDECAR_STATE SIDECAR_FAILED,
 						SIDECAR_PREVIOUS,
 						SIDECAR_DAMAGED,
 						SIDECAR_RECOVERY };

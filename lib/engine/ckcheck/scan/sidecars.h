@@ -26,7 +26,7 @@ struct sidecars {
 		dev_t device; /* with inode: identifies the directory */
 		ino_t inode;
 		char name[NAME_MAX + 1];
-	} names[6]; /* of the manifest, and of the state with its four suffixes */
+	} names[7]; /* of the manifest, and of the state with its five suffixes */
 	unsigned count, name_count;
 };
 
@@ -41,6 +41,7 @@ struct sidecars {
 #define SIDECAR_PENDING ".new" /* likewise */
 #define SIDECAR_LOG ".log"
 #define SIDECAR_COPY ".manifest" /* the manifest as the last update left it */
+#define SIDECAR_FAILED ".failed" /* where no update runs: the manifest in which a file failed */
 
 /* The directory in which fetch --repair saves old versions. */
 #define SIDECAR_REPLACED ".holdfast-replaced"

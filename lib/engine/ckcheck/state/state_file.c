@@ -24,7 +24,7 @@
 #include "codec/digest/digest.h"
 #include "codec/hash/xxh.h"
 #include "codec/wire.h"
-#include "engine/ckcheck/state/change.h"
+#include "core/archive/change.h"
 #include "os/fd.h"
 
 #include "base/banned.h"

@@ -2,9 +2,8 @@
  * Compares the files that `ckcheck sum -o` has hashed with the manifest that it is about to
  * replace.
  *
- * A first line gets is_reached if its file still matches it, and is_held if the file differs
- * although it has the recorded size and mtime, whatever its name is now. A renamed file is
- * recognized as by an update: first by its checksum, and then by its metadata.
+ * Where no update runs, a scrub reports every edit as a failure, and `sum -o` is the way to record
+ * it. There, a file counts as damaged only if it has kept its mtime, or has failed and is no edit.
  */
 #include "engine/ckcheck/sum/sum_guard.h"
 
@@ -13,10 +12,9 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/shell_quote.h"
+#include "engine/ckcheck/lines/judgement.h"
 #include "engine/ckcheck/lines/line_verdict.h"
 #include "engine/ckcheck/lines/manifest_edit.h"
-#include "engine/ckcheck/lines/move_detect.h"
-#include "engine/ckcheck/lines/origins.h"
 #include "engine/ckcheck/scan/sidecars.h"
 #include "engine/ckcheck/state/state_source.h"
 #include "os/log.h"
@@ -27,10 +25,10 @@ struct sum_guard {
 	const char *manifest;
 	char *state, *copy;
 	struct manifest_edit lines;
-	/* The entries whose files may have other names now, and their algorithms. */
-	struct origins origins;
-	struct move_detect moves;
-	uint32_t displaced_algs;
+	bool is_maintained; /* by an update, here or in the tree of which this one is a copy */
+	struct judgement judgement;
+	uint32_t displaced_algs; /* of the entries whose files may have other names now */
+	struct failure_sample damaged;
 };
 
 /* Load a version of the manifest. Its faults do not matter, because it is about to be replaced. */
@@ -60,8 +58,8 @@ struct sum_guard *sum_guard_new(const char *manifest, const char *directory)
 	guard->copy = sidecars_path(guard->state, SIDECAR_COPY);
 	if (state_source_has_other_data(guard->state) == 0 &&
 	    (load(guard, manifest, directory) || load(guard, guard->copy, directory))) {
-		origins_init(&guard->origins, &guard->lines);
-		move_detect_init(&guard->moves);
+		guard->is_maintained =
+			guard->lines.history.updated_s != 0 || guard->lines.is_copied_archive;
 		return guard;
 	}
 	mem_free(guard->state);
@@ -74,8 +72,7 @@ void sum_guard_free(struct sum_guard *guard)
 {
 	if (guard == NULL)
 		return;
-	move_detect_release(&guard->moves);
-	origins_release(&guard->origins);
+	judgement_release(&guard->judgement);
 	manifest_edit_release(&guard->lines);
 	mem_free(guard->state);
 	mem_free(guard->copy);
@@ -101,26 +98,23 @@ static struct manifest_edit_line *find_entry(const struct sum_guard *guard,
 	return line == NULL || line->has_extra ? NULL : line;
 }
 
-static void add_displaced(struct sum_guard *guard, const struct manifest_edit_line *line)
-{
-	for (; line != NULL; line = manifest_edit_next(&guard->lines, line)) {
-		move_detect_add(&guard->moves, line->digest, line->first);
-		guard->displaced_algs |= algs_of(guard, line);
-	}
-}
-
 void sum_guard_begin(struct sum_guard *guard)
 {
+	const struct archive_case *core;
+
 	if (guard == NULL)
 		return;
-	guard->lines.tree = subtree_anywhere;
-	for (size_t i = 0; i < guard->lines.count; i++) {
-		const struct manifest_edit_line *line = &guard->lines.items[i];
-
-		if (!line->has_extra && !stamp_is_none(&line->stamp) &&
-		    origins_add_if_displaced(&guard->origins, &guard->lines, i))
-			add_displaced(guard, line);
-	}
+	for (size_t i = 0; i < guard->lines.count && !guard->is_maintained; i++)
+		guard->lines.items[i].stamp.has_failed = false; /* the condition still shows it */
+	judgement_init(&guard->judgement, &guard->lines, &subtree_anywhere);
+	judgement_survey(&guard->judgement);
+	core = &guard->judgement.core;
+	for (size_t i = 0; i < core->record_count; i++)
+		for (const struct manifest_edit_line *line =
+			     &guard->lines.items[core->records[i].tag];
+		     line != NULL; line = manifest_edit_next(&guard->lines, line))
+			if (!line->has_extra && !stamp_is_none(&line->stamp))
+				guard->displaced_algs |= algs_of(guard, line);
 }
 
 void sum_guard_prepare_job(const struct sum_guard *guard, struct hash_job *job)
@@ -152,66 +146,99 @@ static const struct manifest_edit_line *find_mismatch(const struct sum_guard *gu
 	return line;
 }
 
-/* Set is_held for an entry if the job's file, whose stamp is `now`, is a damaged version of it. */
-static void hold_if_damaged(const struct sum_guard *guard, struct manifest_edit_line *first,
-			    const struct hash_job *job, const struct stamp *now)
-{
-	const struct manifest_edit_line *line = find_mismatch(guard, first, job);
-
-	if (line != NULL && !stamp_is_none(&line->stamp) && now->size == line->stamp.size &&
-	    stamp_age(now, &line->stamp) == STAMP_SAME)
-		first->is_held = true;
-}
-
 void sum_guard_add_result(struct sum_guard *guard, const struct hash_job *job)
 {
-	struct manifest_edit_line *own = find_entry(guard, job);
-	const struct origin *origin;
-	struct stamp now;
+	const struct manifest_edit_line *own = find_entry(guard, job), *mismatch;
+	uint8_t buffer[DIFFERENCE_DIGESTS_BYTES];
+	struct difference d;
 	struct stat st;
 
 	if (guard == NULL || job->part_size > 0)
 		return;
-	if (own != NULL && find_mismatch(guard, own, job) == NULL) {
-		own->is_reached = true;
-		return;
+	mismatch = find_mismatch(guard, own, job);
+	if (own != NULL && mismatch == NULL) {
+		judgement_note_match(&guard->judgement, own->first);
+		if (own->source != SOURCE_FOREIGN)
+			return;
 	}
-	if (move_detect_pop(&guard->moves, job) != MOVE_DETECT_NONE)
-		return; /* it is the intact file of another entry */
 	if (subtree_stat(&subtree_anywhere, job->path, &st) < 0)
 		return;
-	now = stamp_of(&st);
-	now.access = file_access_of(&st);
-	origin = origins_find(&guard->origins, job->path, &now, /* copies */ NULL);
-	if (origin != NULL)
-		hold_if_damaged(guard, &guard->lines.items[origin->line], job, &now);
-	if (own != NULL)
-		hold_if_damaged(guard, own, job, &now);
+	d = difference_of_job(job, NO_LINE, &(struct stamp){}, job->algs, buffer);
+	d.stamp = stamp_of(&st);
+	d.stamp.access = file_access_of(&st);
+	d.device = st.st_dev;
+	if (mismatch != NULL)
+		d.line = (size_t)(mismatch - guard->lines.items);
+	else if (judgement_judge_early(&guard->judgement, &d).verdict != ARCHIVE_UNDECIDED)
+		return;
+	(void)judgement_add_file(&guard->judgement, &d, /* is_read */ true);
+}
+
+/* Return whether a file that the core calls damaged must keep the checksum of this record. */
+static bool is_protected(const struct sum_guard *guard, const struct archive_observation *file,
+			 const struct archive_record *record)
+{
+	const struct manifest_edit_line *line = &guard->lines.items[record->tag];
+
+	if (line->has_extra || stamp_is_none(&record->stamp))
+		return false; /* the two have not been compared, or nothing shows damage */
+	return guard->is_maintained || stamp_age(&file->stamp, &record->stamp) == STAMP_SAME ||
+	       (file->reason == CHANGE_IN_COPY && line_verdict_is_failure(line->condition));
+}
+
+void sum_guard_end(struct sum_guard *guard)
+{
+	const struct archive_case *core;
+	bool *is_damaged;
+
+	if (guard == NULL)
+		return;
+	core = &guard->judgement.core;
+	if (core->file_count > 0)
+		judgement_count_copies(&guard->judgement, /* is_whole_tree */ false);
+	judgement_finish(&guard->judgement);
+	is_damaged = mem_zalloc(core->record_count + 1, sizeof(*is_damaged));
+	for (size_t i = 0; i < core->file_count; i++) {
+		const struct archive_observation *file = &core->files[i];
+		const uint32_t record = file->origin != ARCHIVE_NONE ? file->origin : file->own;
+
+		if (file->verdict == ARCHIVE_DAMAGED &&
+		    is_protected(guard, file, &core->records[record]))
+			is_damaged[record] = true;
+	}
+	for (size_t i = 0; i < core->record_count; i++) {
+		const struct archive_record *record = &core->records[i];
+		const bool is_intact =
+			record->place == PLACE_INTACT || record->trace == TRACE_VACATED;
+
+		if (record->fate == FATE_FAIL && guard->is_maintained)
+			is_damaged[i] = true;
+		if (is_damaged[i] || (record->stamp.has_failed && !is_intact))
+			failure_sample_add(&guard->damaged, record->name);
+	}
+	mem_free(is_damaged);
+	judgement_release(&guard->judgement); /* its descriptors belong to this directory */
 }
 
 bool sum_guard_allows(const struct sum_guard *guard)
 {
-	struct failure_sample damaged = { .count = 0 };
-
-	for (size_t i = 0; guard != NULL && i < guard->lines.count; i++) {
-		const struct manifest_edit_line *line = &guard->lines.items[i];
-		/* Where no update runs, a scrub reports every edit as a failure. */
-		const bool is_maintained = guard->lines.history.updated_s != 0;
-
-		if (line->name == NULL || line->first != i)
-			continue;
-		if (line->is_reached)
-			continue; /* the new manifest has its good checksum */
-		if (line->is_held ||
-		    (is_maintained && line_verdict_has_failed(&guard->lines, line)))
-			failure_sample_add(&damaged, line->name);
+	if (guard == NULL)
+		return true;
+	if (guard->lines.is_merge_incomplete && guard->lines.stray_failures > 0) {
+		log_error_hint(
+			LOG_TEXT(
+				"cannot write %s: it has lost the lines of damaged files, and its copy cannot be used",
+				guard->manifest),
+			"run the usual update command, and follow its hint");
+		return false;
 	}
-	if (damaged.count == 0)
+	if (guard->damaged.count == 0)
 		return true;
 	log_error_hint(LOG_TEXT("cannot write %s: it would lose the good checksum of %llu damaged "
 				"file%s%s",
-				guard->manifest, (unsigned long long)damaged.count,
-				num_plural(damaged.count), failure_sample_text(&damaged)),
+				guard->manifest, (unsigned long long)guard->damaged.count,
+				num_plural(guard->damaged.count),
+				failure_sample_text(&guard->damaged)),
 		       "restore each file with 'ckcheck scrub --restore PATH' or from a backup, or "
 		       "keep it with 'ckcheck update --accept PATH'; to start anew, remove %s",
 		       HINT_PATH(guard->state));

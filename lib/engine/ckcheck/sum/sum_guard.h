@@ -1,8 +1,7 @@
 /*
  * Keeps `ckcheck sum -o` from recording damage as good when it replaces the manifest of an archive.
  *
- * The new manifest is refused if it would change or drop the line of a file that has failed, or
- * change the checksum of a file that still has its recorded size and mtime, even under a new name.
+ * The new manifest is refused if an update would find a damaged file, or would keep a failure.
  * Each file is hashed with its old algorithm too, so this also works if the algorithm is replaced.
  */
 #ifndef ENGINE_CKCHECK_SUM_SUM_GUARD_H
@@ -34,6 +33,9 @@ void sum_guard_prepare_job(const struct sum_guard *guard, struct hash_job *job);
  * directory.
  */
 void sum_guard_add_result(struct sum_guard *guard, const struct hash_job *job);
+
+/* Judge the files. Call this after the last result, in the same directory. */
+void sum_guard_end(struct sum_guard *guard);
 
 /* Return whether the new manifest may replace the old one. If not, log the reason. */
 bool sum_guard_allows(const struct sum_guard *guard);

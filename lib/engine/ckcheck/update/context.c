@@ -26,6 +26,22 @@ struct name_list {
 	bool is_zero;
 };
 
+void update_note(struct update *u, const struct manifest_edit_line *line, enum update_note note)
+{
+	const size_t index = (size_t)(line - u->lines.items);
+
+	if (index < u->lines.loaded_count)
+		u->notes[index] |= note;
+}
+
+bool update_has_note(const struct update *u, const struct manifest_edit_line *line,
+		     enum update_note note)
+{
+	const size_t index = (size_t)(line - u->lines.items);
+
+	return index < u->lines.loaded_count && (u->notes[index] & note) != 0;
+}
+
 static void add_name(struct update *u, struct span name)
 {
 	(void)map_add(&u->named, entry_name_strip_dot(name), 0); /* it may be a duplicate */
@@ -118,7 +134,7 @@ bool update_must_keep(const struct update *u, const struct manifest_edit_line *l
 
 bool update_is_waiting(const struct update *u, const struct manifest_edit_line *line)
 {
-	return u->lines.items[line->first].is_held && !line_verdict_has_failed(&u->lines, line);
+	return update_has_note(u, &u->lines.items[line->first], NOTE_WAITING);
 }
 
 bool update_save(struct update *u)

@@ -10,16 +10,14 @@
 
 #include "base/assert.h"
 #include "collections/map.h"
+#include "core/archive/change.h"
 #include "engine/ckcheck/check/verify.h"
-#include "engine/ckcheck/lines/difference.h"
+#include "engine/ckcheck/lines/judgement.h"
 #include "engine/ckcheck/lines/manifest_edit.h"
-#include "engine/ckcheck/lines/move_detect.h"
-#include "engine/ckcheck/lines/origins.h"
 #include "engine/ckcheck/scan/failure_sample.h"
 #include "engine/ckcheck/scan/hash_pool.h"
 #include "engine/ckcheck/scan/path_aliases.h"
 #include "engine/ckcheck/scan/sidecars.h"
-#include "engine/ckcheck/state/change.h"
 #include "engine/ckcheck/status/change_log.h"
 
 struct update_config {
@@ -37,6 +35,26 @@ struct update_config {
 
 static_assert(offsetof(struct update_config, check) == 0, "shared options use its offsets");
 
+struct update_job {
+	struct hash_job hash;
+	struct stamp stamp; /* taken before the file is read */
+	uint64_t device;
+	int stamp_error; /* 0, or the negative errno that has left the stamp empty */
+	bool is_racy; /* the file could still be written without a change in its stamp */
+	size_t line; /* or NO_LINE */
+};
+
+static_assert(offsetof(struct update_job, hash) == 0, "hash_pool requires it");
+
+/* What this update has found out about a line that it has loaded, as a bit set. */
+enum update_note : uint8_t {
+	NOTE_REACHED = 1, /* in a first line: the walk has found the file by this name */
+	NOTE_EXCLUDED = 2, /* in a first line: LINE_MISSING is due to --exclude */
+	NOTE_EMPTIED = 4, /* it has failed only because its file became empty */
+	NOTE_UNRECORDED = 8, /* the manifest lacks the present contents of its file */
+	NOTE_WAITING = 16 /* in a first line: a failure blocks the move of its file */
+};
+
 struct replaced_version {
 	const struct subtree *tree; /* contains `path` */
 	const char *path;
@@ -49,21 +67,19 @@ struct update {
 	struct manifest_edit lines;
 	struct change_log *log;
 	struct map named; /* the paths of --accept and --accept-from, without "./" */
-	struct map disputed; /* the names of read_queue_disputed, without "./" */
-	struct map claims; /* inode and mtime of a missing file -> line of its copy */
+	struct map claims; /* the record of a missing file -> the line of a newer copy of it */
 	struct map new_files; /* unlisted names seen in earlier directories, without "./" */
 	struct map deferred; /* failed files that are not reported yet -> enum change_kind */
-	struct move_detect moves; /* digests of missing files -> index of their first line */
-	struct origins origins;
+	uint8_t *notes; /* for each loaded line; see update_note */
+	struct judgement judgement;
 	struct {
 		struct map index; /* size and mtime -> index in `items` */
 		struct replaced_version *items;
 		size_t count, cap;
 		bool is_indexed;
 	} replaced; /* the versions that repairs have saved (replaced.h) */
-	struct copy_evidence copies;
-	struct difference *differences; /* not classified yet */
-	size_t difference_count, difference_cap;
+	struct queued_file *queue; /* private to record.c */
+	size_t queue_count, queue_cap;
 	struct {
 		struct failure_sample changed, emptied;
 		uint64_t held_back;
@@ -92,6 +108,7 @@ struct update {
 	uint32_t algs_new; /* bit set of the algorithms for new files */
 	bool is_undecided; /* a mismatching line has an ambiguous algorithm */
 	bool is_second_round;
+	bool has_walked; /* there is a directory to search for unlisted files */
 	bool is_last_directory; /* the directory being walked is the last operand */
 	bool has_kept_previous;
 	bool has_refused_accept; /* a file below an accepted directory stays FAILED */
@@ -115,6 +132,11 @@ static inline uint32_t update_default_alg(const struct update *u)
 {
 	return (uint32_t)1 << (u->config->check.alg < 0 ? DIGEST_SHA256 : u->config->check.alg);
 }
+
+/* Set a note of a line. The lines that this update has added keep none. */
+void update_note(struct update *u, const struct manifest_edit_line *line, enum update_note note);
+bool update_has_note(const struct update *u, const struct manifest_edit_line *line,
+		     enum update_note note);
 
 /* Fill u->named. Return EXIT_YES, or log the error and return its exit status. */
 enum exit_code update_load_accepted(struct update *u);

@@ -12,7 +12,6 @@
 
 #include "engine/ckcheck/lines/line_birth.h"
 #include "engine/ckcheck/lines/line_verdict.h"
-#include "engine/ckcheck/manifest/entry_name.h"
 #include "engine/ckcheck/update/report.h"
 
 #include "base/banned.h"
@@ -24,7 +23,7 @@ static bool is_unrecorded(const struct update *u, size_t index)
 
 	if (l->name == NULL || l->first != index || l->state != LINE_KEPT)
 		return false;
-	return l->is_failure_reported ||
+	return update_has_note(u, l, NOTE_UNRECORDED) ||
 	       line_verdict_is_failure(line_verdict_worst(&u->lines, l)->condition);
 }
 
@@ -61,29 +60,15 @@ static bool may_be_unrecorded(const struct update *u, const struct manifest_edit
 			span_of(&line->stamp.inode, sizeof(line->stamp.inode))) != NULL;
 }
 
-void missing_note_search(struct update *u)
-{
-	for (size_t a = 0; a < u->directory.count; a++) {
-		const char *alias = u->directory.directories[a];
-		const char *directory = alias[0] == '\0' ? "." : alias;
-
-		for (size_t i = 0; i < u->lines.loaded_count; i++) {
-			struct manifest_edit_line *l = &u->lines.items[i];
-
-			if (manifest_edit_was_lost(l) && entry_name_is_within(l->name, directory))
-				l->is_searched = true;
-		}
-	}
-}
-
 /* Return whether the entry of a missing file can be removed. */
 static bool may_remove(const struct update *u, const struct manifest_edit_line *line)
 {
-	if (!u->config->is_deleting && !line->is_searched)
+	if (!u->config->is_deleting)
 		return false;
 	if (update_must_keep(u, line))
 		return false; /* removing a failed file is often the first half of restoring it */
-	if (u->config->is_forced || line->is_excluded || update_is_accepted(u, line->name))
+	if (u->config->is_forced || update_has_note(u, line, NOTE_EXCLUDED) ||
+	    update_is_accepted(u, line->name))
 		return true; /* the user has asked for this removal */
 	return !may_be_unrecorded(u, line);
 }

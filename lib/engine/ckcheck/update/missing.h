@@ -13,14 +13,8 @@
 
 /*
  * Report the files that are still missing, and remove their entries where that is allowed. Call
- * this after all files have been classified.
+ * this after all files have been judged.
  */
 void missing_resolve(struct update *u);
-
-/*
- * Note that u->directory has been walked. A returned line (manifest_merge.h) below it is then
- * removed even without --delete if its file is missing, because its loss may have been deliberate.
- */
-void missing_note_search(struct update *u);
 
 #endif

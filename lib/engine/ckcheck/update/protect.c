@@ -180,7 +180,7 @@ static void postpone_edited(struct update *u, const struct recovery *r)
 		const struct recovery_link *link;
 
 		if (l->condition != CONDITION_EDITED || !set_links_is_file(r, i) ||
-		    l->is_failure_reported)
+		    update_has_note(u, l, NOTE_UNRECORDED))
 			continue;
 		link = set_links_first(r, i);
 		if ((link == NULL || !link->is_live) && !postpone_file(u, l->name))

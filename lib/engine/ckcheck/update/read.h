@@ -6,12 +6,6 @@
 
 #include "engine/ckcheck/update/context.h"
 
-/*
- * Remove the disputed lines (manifest_merge.h), and queue their files as unlisted ones, whether or
- * not a walk reaches them. Call this after the tree has been opened, and before the survey.
- */
-void read_queue_disputed(struct update *u);
-
 /* Handle the result of a job. This is the callback of u->pool, whose context is `u`. */
 void read_on_digest(void *context, void *arg);
 
@@ -21,8 +15,11 @@ void read_on_digest(void *context, void *arg);
  */
 void read_directories(struct update *u, struct opt_operands directories);
 
-/* Hash the files of all LINE_PENDING lines, and queue the differences. */
-void read_listed_files(struct update *u);
+/*
+ * Hash the files of the LINE_PENDING lines, and queue the differences. Without with_doubted, leave
+ * out the lines for which judgement_doubts_line holds.
+ */
+void read_listed_files(struct update *u, bool with_doubted);
 
 /* Hash the unlisted files that read_directories has queued, and record or queue them. */
 void read_new_files(struct update *u);

@@ -8,7 +8,6 @@
 
 #include "base/mem.h"
 #include "base/path.h"
-#include "engine/ckcheck/lines/line_identity.h"
 #include "engine/ckcheck/repair/restore.h"
 #include "engine/ckcheck/scan/walk.h"
 
@@ -41,7 +40,9 @@ static bool add_version(struct update *u, const struct subtree *tree, const char
 	const struct stamp stamp = stamp_of(st);
 	struct version_key key = first_key(&stamp);
 
-	if (l == NULL || stamp_is_none(&l->stamp) || stamp_age(&stamp, &l->stamp) != STAMP_SAME)
+	if (l == NULL || l->first >= u->lines.loaded_count)
+		return false;
+	if (stamp_is_none(&l->stamp) || stamp_age(&stamp, &l->stamp) != STAMP_SAME)
 		return false;
 	/* Find the first unused number for this size and mtime. */
 	while (key.number < VERSIONS_MAX &&
@@ -131,29 +132,27 @@ static bool has_contents_of(const struct difference *d, const struct replaced_ve
 	       memcmp(job.digests[id], d->digests, digest_alg(id)->size) == 0;
 }
 
-const struct origin *replaced_find_origin(struct update *u, const struct difference *d)
+uint32_t replaced_find_record(struct update *u, const struct difference *d)
 {
 	if (!u->lines.exists || d->algs == 0)
-		return NULL;
+		return ARCHIVE_NONE;
 	if (!u->replaced.is_indexed)
 		index_versions(u);
 	/* Try each saved version that has the size and mtime of the file. */
 	for (struct version_key key = first_key(&d->stamp);; key.number++) {
 		const uint64_t *index = map_find(&u->replaced.index, span_of(&key, sizeof(key)));
 		const struct replaced_version *version;
-		const struct manifest_edit_line *same_inode;
 
 		if (index == NULL)
-			return NULL;
+			return ARCHIVE_NONE;
 		version = &u->replaced.items[*index];
-		if (difference_matches(d, &u->lines, version->line))
+		if (difference_has_digest(d, u->lines.items[version->line].digest))
 			continue; /* the file has the listed contents, not the replaced ones */
 		if (stamp_owners_differ(&d->stamp, &u->lines.items[version->line].stamp))
 			continue;
-		same_inode = line_identity_next(&u->lines, d->stamp.inode, SPAN_LITERAL(""), NULL);
-		if (same_inode != NULL && difference_matches(d, &u->lines, same_inode->first))
-			return NULL; /* these contents have been accepted under another name */
+		if (judgement_has_recorded(&u->judgement, d))
+			return ARCHIVE_NONE; /* these contents have been accepted under another name */
 		if (has_contents_of(d, version))
-			return origins_assign(&u->origins, version->line, d->path);
+			return judgement_add_record(&u->judgement, version->line);
 	}
 }

@@ -9,9 +9,9 @@
 
 /*
  * If a file has the mtime of an entry, but the contents of a version of it that a repair
- * has replaced, add that entry to u->origins and return it. Otherwise return NULL. Saved versions
+ * has replaced, return the record of that entry, or else ARCHIVE_NONE. Saved versions
  * that cannot be read are ignored, and at most 32 of one size and mtime are compared.
  */
-const struct origin *replaced_find_origin(struct update *u, const struct difference *d);
+uint32_t replaced_find_record(struct update *u, const struct difference *d);
 
 #endif

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/path.h"
+#include "engine/ckcheck/lines/move_detect.h"
 #include "engine/ckcheck/update/guard.h"
 #include "engine/ckcheck/update/report.h"
 
@@ -77,7 +78,7 @@ bool symlinks_on_found(void *context, const char *path, const struct stat *st)
 			map_find(&u->symlinks, path_aliases_name(&u->directory, i, path));
 
 		if (index != NULL && *index != UNLISTED) {
-			u->lines.items[*index].is_reached = true;
+			update_note(u, &u->lines.items[*index], NOTE_REACHED);
 			return true;
 		}
 	}

@@ -5,8 +5,8 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "core/archive/change.h"
 #include "engine/ckcheck/lines/manifest_edit.h"
-#include "engine/ckcheck/state/change.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "unit/unit.h"
@@ -122,6 +122,7 @@ static void test_stamps__a_mismatch_is_judged_by_its_metadata(void **state)
 	const uint64_t t = 1600000000123456789, later = t + 5000000000;
 	const struct stamp then = { .size = 10, .mtime_ns = t, .ctime_ns = t, .inode = 4 };
 	const struct copy_evidence copy = { .is_whole_tree = true };
+	const struct change_facts in_copy = { .path = "/proc", .copies = &copy };
 	const struct {
 		uint64_t size, mtime_ns, ctime_ns, inode;
 		enum change_kind kind, kind_in_copy;
@@ -142,10 +143,8 @@ static void test_stamps__a_mismatch_is_judged_by_its_metadata(void **state)
 					   .inode = cases[i].inode };
 		const struct stamp failed = stamp_of_failed(&now, &then);
 
-		assert_int_equal(change_judge(tree, "/proc", &now, &then, NULL), cases[i].kind);
-		assert_int_equal(change_judge(tree, "/proc", &now, &then, &copy),
-				 cases[i].kind_in_copy);
-		assert_int_equal(change_judge(tree, "/proc", &now, &failed, NULL),
-				 CHANGE_AFTER_FAILURE);
+		assert_int_equal(stamp_judge(tree, "/proc", &now, &then), cases[i].kind);
+		assert_int_equal(change_judge(&in_copy, &now, &then), cases[i].kind_in_copy);
+		assert_int_equal(stamp_judge(tree, "/proc", &now, &failed), CHANGE_AFTER_FAILURE);
 	}
 }

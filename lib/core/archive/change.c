@@ -13,7 +13,7 @@
  * directory: for the files directly `inside` it, and for all files `below` it. `found` counts all
  * listed files that exist.
  */
-#include "engine/ckcheck/state/change.h"
+#include "core/archive/change.h"
 
 #include "base/mem.h"
 #include "base/path.h"
@@ -32,9 +32,10 @@ static bool is_replaced(const struct stamp *now, const struct stamp *then)
 	return stamp_is_none(then) || now->inode != then->inode;
 }
 
-uint8_t copy_evidence_marks(const struct stamp *now, const struct stamp *then, bool is_changed)
+uint8_t copy_evidence_marks(const struct stamp *now, const struct stamp *then, bool is_changed,
+			    uint64_t wall_ms)
 {
-	if (stamp_age(now, then) != STAMP_NEWER)
+	if (stamp_age_at(now, then, wall_ms) != STAMP_NEWER)
 		return 0;
 	if (!is_changed && now->mtime_ns == then->mtime_ns)
 		return MARK_TIED;
@@ -155,16 +156,16 @@ static bool is_in_copy(const struct copy_evidence *e, const char *path, const st
 	return counts->touched_replaced >= TOUCHED_PER_CHANGED_MIN * counts->changed_replaced;
 }
 
-enum change_kind change_judge(const struct subtree *tree, const char *path, const struct stamp *now,
-			      const struct stamp *then, const struct copy_evidence *copies)
+enum change_kind change_judge(const struct change_facts *facts, const struct stamp *now,
+			      const struct stamp *then)
 {
-	if (stamp_equal(now, then) && stamp_is_dependable(tree, path))
+	if (stamp_equal(now, then) && facts->is_dependable)
 		return CHANGE_CORRUPTION;
 	if (then->has_failed)
 		return CHANGE_AFTER_FAILURE;
-	if (stamp_age(now, then) != STAMP_NEWER)
+	if (stamp_age_at(now, then, facts->wall_ms) != STAMP_NEWER)
 		return CHANGE_NOT_NEWER;
-	if (copies != NULL && is_in_copy(copies, path, now, then))
+	if (facts->copies != NULL && is_in_copy(facts->copies, facts->path, now, then))
 		return CHANGE_IN_COPY;
 	return CHANGE_EDIT;
 }

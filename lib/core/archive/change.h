@@ -1,23 +1,22 @@
 /*
- * Decides whether a file that no longer matches its checksum was edited or corrupted. Every verb
- * uses change_judge, which implements the rules in ckcheck-maintain(1).
+ * Decides whether a file that no longer matches its checksum was edited or corrupted. These are the
+ * rules in ckcheck-maintain(1) for a file whose record is known.
  *
  * A newer mtime normally indicates an edit. But `cp -r` gives every file a new mtime, so a corrupt
  * file in such a copy looks edited. The copy is recognized by its other files, which have newer
  * mtimes but unchanged contents. To count those files, zero a struct copy_evidence, call
  * copy_evidence_watch for each file that differs, and then call copy_evidence_count for all files.
  */
-#ifndef ENGINE_CKCHECK_STATE_CHANGE_H
-#define ENGINE_CKCHECK_STATE_CHANGE_H
+#ifndef CORE_ARCHIVE_CHANGE_H
+#define CORE_ARCHIVE_CHANGE_H
 
 #include <stdint.h>
 
 #include "collections/map.h"
-#include "engine/ckcheck/scan/subtree.h"
-#include "engine/ckcheck/state/stamp.h"
+#include "core/archive/stamp.h"
 
 /* The explanations for a mismatch. The first that applies is the result. */
-enum change_kind {
+enum change_kind : uint8_t {
 	CHANGE_CORRUPTION, /* no process wrote the file; only this is repaired automatically */
 	CHANGE_AFTER_FAILURE, /* this and the next two are doubtful */
 	CHANGE_NOT_NEWER,
@@ -56,12 +55,16 @@ struct copy_evidence {
 	size_t cap;
 };
 
-/*
- * Judge the file at `path` by its current stamp (`now`) and its recorded one (`then`). While the
- * evidence is incomplete, pass NULL as `copies`; the result CHANGE_EDIT is then provisional.
- */
-enum change_kind change_judge(const struct subtree *tree, const char *path, const struct stamp *now,
-			      const struct stamp *then, const struct copy_evidence *copies);
+struct change_facts {
+	const char *path;
+	uint64_t wall_ms;
+	bool is_dependable; /* on this file system, every write changes the stamp */
+	const struct copy_evidence *copies; /* if NULL, the result CHANGE_EDIT is provisional */
+};
+
+/* Judge a file by its current stamp (`now`) and its recorded one (`then`). */
+enum change_kind change_judge(const struct change_facts *facts, const struct stamp *now,
+			      const struct stamp *then);
 
 /* Describe a kind other than CHANGE_EDIT, as the reason for the verdict FAILED. */
 const char *change_reason(enum change_kind kind);
@@ -70,7 +73,8 @@ const char *change_reason(enum change_kind kind);
  * Return the bit set of marks for a file that was read. `now` is its current stamp, and `then` its
  * recorded one.
  */
-uint8_t copy_evidence_marks(const struct stamp *now, const struct stamp *then, bool is_changed);
+uint8_t copy_evidence_marks(const struct stamp *now, const struct stamp *then, bool is_changed,
+			    uint64_t wall_ms);
 
 /* Free the counts, and zero the struct. */
 void copy_evidence_release(struct copy_evidence *e);
