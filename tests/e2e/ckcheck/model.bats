@@ -1,6 +1,6 @@
-# Random histories of an archive, checked against archive_model.c, nightly_model.py,
-# rename_model.py and restic_model.py in tests/lib/models. For a longer search, set SEED (the first
-# seed), MODEL_SEEDS (how many) and MODEL_NIGHTS.
+# Random histories of an archive, checked against archive_model.c, history_model.py,
+# nightly_model.py, rename_model.py and restic_model.py in tests/lib/models. For a longer search,
+# set SEED (the first seed), MODEL_SEEDS (how many) and MODEL_NIGHTS.
 # bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
@@ -39,6 +39,12 @@ run_rename_model()
 
 @test "ckcheck update: no random history gets a corrupt file recorded" {
 	run_model update 25
+}
+
+# `history_model.py 2` runs all of these histories.
+@test "ckcheck: no verb gives a wrong verdict in a sample of all short histories" {
+	run_on_tmpfs "$HOLDFAST_SOURCE/tests/lib/models/history_model.py" 2 "${SEED:-1}" \
+		"${MODEL_SEEDS:-120}"
 }
 
 @test "ckcheck update: no renames and links around a FAILED file lose a checksum" {
