@@ -23,13 +23,24 @@ refuses()
 	done <<-'END'
 		in/a.tar.gz in/a.tar|a.tar.gz|in|a.tar
 		d.x/f       d.x/f|f|d.x|f
-		.bashrc     |.bashrc|.|
-		a/b/        a/b/||a|
 		a//b        a//b|b|a|b
 		/a.         /a|a.|/|a
-		/           /||/|
 		{/}.{}      {/}|}.{}|{|}
 	END
+}
+
+@test "placeholders: none may give an empty name" {
+	local item
+
+	for item in .env ./.env a/.env; do
+		refuses 65 "b.c"$'\n'"$item" "{.} gives an empty name for the item $item" -- act out/{.}
+		refuses 65 "$item" '{/.} gives an empty name' -c 'act "$1" "$2"' {//}/{/.}
+	done
+	refuses 65 a/ '{/} gives an empty name' -- act out/{/}
+	refuses 65 a/ '{/} gives an empty name' -- act {//}/{/}
+	refuses 65 / '{/.} gives an empty name' -- act {/.}
+	assert_equal "$(once each -q 1 -- echo {} {/} {//} <<<.env)" '.env .env .'
+	assert_equal "$(once each -q 2 -- echo {} {.} {//} <<<$'a/b/\n/')" $'a/b/ a/b/ a\n/ / /'
 }
 
 @test "placeholders: files are renamed one by one, and a repeated call skips them" {

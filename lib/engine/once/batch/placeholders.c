@@ -218,6 +218,35 @@ int placeholders_check_probe(const char *text, struct err *err)
 
 /* --- The list. */
 
+/* Return whether a placeholder leaves nothing of the item's file name, as {.} does of ./.env. */
+static bool gives_empty_name(enum placeholder p, const char *item)
+{
+	const struct span value = value_of(p, item);
+
+	return p != DIRECTORY && value.len < strlen(item) && path_last(value).len == 0;
+}
+
+static int check_names(enum placeholder p, const struct item_list *list, struct err *err)
+{
+	for (size_t i = 0; i < list->count; i++)
+		if (gives_empty_name(p, list->items[i].text))
+			return err_set_hinted(
+				err, -EBADMSG,
+				ERR_TEXT("%s gives an empty name for the item %s", forms[p].text,
+					 list->items[i].text),
+				"the command could act on a whole directory; use {}, or correct or "
+				"remove that item");
+	return 0;
+}
+
+static bool is_used(enum placeholder p, char *const *args)
+{
+	for (; *args != nullptr; args++)
+		if (strstr(*args, forms[p].text) != nullptr)
+			return true;
+	return false;
+}
+
 /* Set the flag of each placeholder in a word whose values must differ among the items. */
 static void note_distinct(const char *word, bool must_differ[static NO_PLACEHOLDER])
 {
@@ -266,6 +295,9 @@ int placeholders_check_list(char *const *args, const struct item_list *list, str
 {
 	bool must_differ[NO_PLACEHOLDER] = {};
 
+	for (enum placeholder p = WHOLE_ITEM; p < NO_PLACEHOLDER; p++)
+		if (is_used(p, args) && check_names(p, list, err) < 0)
+			return -EBADMSG;
 	for (; *args != NULL; args++)
 		note_distinct(*args, must_differ);
 	for (enum placeholder p = WHOLE_ITEM; p < NO_PLACEHOLDER; p++)

@@ -37,6 +37,7 @@ char *placeholders_replace(const char *word, const char *item, struct arena *are
 /*
  * Return -EBADMSG if two items give the same {.}, {/} or {/.} that the arguments use, because one
  * would overwrite the other's file. In a path that starts with {//}, the directory counts too.
+ * Likewise if one of them gives an empty name, because out/{/} would then be a whole directory.
  */
 [[nodiscard]] int placeholders_check_list(char *const *args, const struct item_list *list,
 					  struct err *err);
