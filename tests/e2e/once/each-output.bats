@@ -17,7 +17,11 @@ load ../../lib/batch
 	rm b.fail
 	once each -q "${batch[@]}" <items >>results 2>errors
 	assert_file_is results $'output of a\noutput of b'
+	grep 'the output of 1 item exceeds --max-out' errors
+	once each -q "${batch[@]}" <items >>results 2>errors
 	[ ! -s errors ]
+	once each -q "${batch[@]}" <<<c >>log 2>&1
+	assert_file_is log 'output of c'
 	API_TOKEN=t0ken-1234567 run_tool once each -q masked -c 'echo "$1 $API_TOKEN"' <<<a
 	assert_status 0
 	assert_stderr_has 'a repeated call cannot print it again'
@@ -118,6 +122,17 @@ load ../../lib/batch
 	each 1 input
 	each 74 input --output-dir .
 	assert_file_is input data
+}
+
+@test "output-dir: a batch whose results expire can repeat as its hint says" {
+	local batch=(--keep-for 1h b -c 'act "$1"; wc -l <effects') option
+
+	once each --output-dir out "${batch[@]}" <<<a
+	once forget b/a # like an expiry, this leaves the file without a record
+	run -74 once each --output-dir out "${batch[@]}" <<<a
+	option=$(grep -o -e '--output-dir "[^"]*"' <<<"$output")
+	eval "once each $option \"\${batch[@]}\"" <<<a
+	assert_equal "$(cat out/a out-*/a)" $'1\n2'
 }
 
 @test "output-dir: a rerun replaces the file of a crashed item, and a probe writes none" {

@@ -16,6 +16,7 @@
 #include "engine/once/claim.h"
 #include "os/clock.h"
 #include "os/log.h"
+#include "process/held_output.h"
 
 #include "base/banned.h"
 
@@ -400,6 +401,12 @@ static void report_end(struct item_job *job)
 	set_item_state(job, state);
 }
 
+/* Return whether standard output gets the items' output as data, or is a file that ">" empties. */
+static bool may_collect_results(enum batch_sink sink)
+{
+	return sink == SINK_NEW_OUTPUT ? !output_is_log() : sink != SINK_DIRECTORY;
+}
+
 /* Note what has become of the standard output of a success. A signal may have cut it off. */
 static void note_delivery(const struct item_job *job, bool is_cut_off)
 {
@@ -410,7 +417,7 @@ static void note_delivery(const struct item_job *job, bool is_cut_off)
 	if (job->spool.hold_error < 0 || job->spool.write_error < 0 ||
 	    (is_cut_off && sink == SINK_DATA))
 		item->delivery = DELIVERY_FAILED;
-	else if (item->is_cut && (sink == SINK_DATA || sink == SINK_EMPTIED_LOG))
+	else if (item->is_cut && may_collect_results(sink))
 		item->delivery = DELIVERY_ONLY_COPY;
 	else
 		item->delivery = DELIVERY_OVER;

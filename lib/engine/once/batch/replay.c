@@ -47,9 +47,21 @@ int replay_open_directory(struct batch_output *output, struct item_list *list)
 	return r < 0 ? r : 0;
 }
 
-/* Log a file that an item would overwrite although it has not written it, and return true. */
+/*
+ * Log a file that an item would overwrite although it has not written it, and return true.
+ *
+ * The file of an expired result is no exception. It looks like an input, and if another host ran
+ * the item again, it would pass for the new result.
+ */
 static bool has_foreign_file(const struct batch_survey *s, const struct output_dir *directory)
 {
+	const uint64_t kept_s = s->template->call->kept_s;
+	const char *advice =
+		kept_s == 0 || kept_s == REQUEST_FOREVER
+			? "give each batch its own --output-dir"
+			: "files outlast --keep-for, so give each call a new directory, "
+			  "as in --output-dir \"out-$(date +%s)\"";
+
 	for (size_t i = 0; i < s->list->count; i++) {
 		struct batch_item *item = &s->list->items[i];
 		const char *path;
@@ -61,8 +73,7 @@ static bool has_foreign_file(const struct batch_survey *s, const struct output_d
 			continue;
 		path = output_dir_path(directory, item->text, &s->template->call->run.texts);
 		log_error_hint(LOG_TEXT("%s already exists, but its item is not done", path),
-			       "give each batch its own --output-dir, or remove the old file: %s",
-			       HINT_PATH(path));
+			       "%s, or remove the old file: %s", advice, HINT_PATH(path));
 		return true;
 	}
 	return false;
