@@ -383,6 +383,11 @@ bool store_query_report_name(const struct store_query_name *q, struct out *out,
 		return *code_out != EXIT_YES;
 	}
 	if (result != STORE_DONE) {
+		if (store != NULL && result == STORE_UNAVAILABLE && err.hint[0] == '\0')
+			(void)err_hint(
+				&err, 0,
+				"repeat the command, with the same --id and --store, when the "
+				"store is back");
 		log_error_cause(&err, "%s: cannot look up the name in the store", q->gid);
 		*code_out = status_of_failure(result);
 	} else if (name.plan_hash != q->plan_hash) {

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/shell_quote.h"
 #include "client/open/store_open.h"
 #include "daemon/hangup.h"
 #include "daemon/run.h"
@@ -37,7 +38,10 @@ static const struct opt options[] = {
 	{ .name = NULL },
 };
 
-/* A host without a log of its own can still recover the transactions in a store. */
+/*
+ * With --store, a host needs no log of its own. A configured store does not count: transactions
+ * without --store are only in the log, so a new directory would hide one that is not mounted.
+ */
 static bool may_create_log(const struct recover_config *c)
 {
 	return c->log == NULL || c->store != NULL;
@@ -70,6 +74,12 @@ static enum exit_code recover(struct daemon_settings *settings, struct tls_expir
 		r = log_directory_init_existing(&directory, c->log, &err); /* fails, and sets err */
 	else
 		r = log_directory_init(&directory, c->log, &err);
+	if (r == -ENOENT && !may_create_log(c))
+		(void)err_hint(
+			&err, r,
+			"mount the log, or correct its path; only if this host has never had "
+			"a log, run: mkdir -m 700 %s",
+			HINT_PATH(c->log));
 	if (r < 0) {
 		code = log_directory_fail(r, &err);
 	} else if (c->every_ms == 0) { /* without --every: a single pass */

@@ -383,6 +383,25 @@ assert_refers_to_store()
 	on B run --id invoice plan
 	assert_status 69
 	assert_output_is ''
+	assert_stderr_has 'hint: repeat the command, with the same --id and --store, when the store'
+}
+
+@test "tpc-coord --store: recover names a store that is down once in each message" {
+	stop_store "$store_pid"
+	on B recover
+	assert_status 75
+	assert_stderr_has "cannot list the transactions in the store: $store_url"
+	run -1 grep -- "$store_url.*$store_url" <<<"$stderr"
+}
+
+@test "tpc-coord --store: a configured store does not hide a log that is missing" {
+	export HOLDFAST_STORE=$store_url
+	run_tool tpc-coord recover --log absent
+	assert_status 66
+	[ ! -e absent ]
+	assert_stderr_has 'hint: mount the log'
+	eval "${stderr##*run: }"
+	tpc-coord recover --log absent
 }
 
 @test "tpc-coord --store: a database that is down leaves no unfinished transaction in the store" {

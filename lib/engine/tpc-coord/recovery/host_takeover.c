@@ -188,7 +188,7 @@ struct host_takeover *host_takeover_start(const struct host_takeover_options *op
 	store = decision_stores_open(t->stores, options->store, &err);
 	if (store == NULL || decision_store_list(store, collect_transaction, t, &err) < 0 ||
 	    decision_store_count_mixed(store, &t->mixed, &err) < 0) {
-		log_error_cause(&err, "%s", redact_address(span_str(options->store)).text);
+		log_error_cause(&err, "cannot list the transactions in the store");
 		t->failures++;
 	} else if (decision_store_has_loss(store)) {
 		t->lost_store_url = decision_store_url(store);
