@@ -33,7 +33,7 @@ refuses()
 	local item
 
 	for item in .env ./.env a/.env; do
-		refuses 65 "b.c"$'\n'"$item" "{.} gives an empty name for the item $item" -- act out/{.}
+		refuses 65 "b.c"$'\n'"$item" "empty name for the item $item" -- act out/{.}
 		refuses 65 "$item" '{/.} gives an empty name' -c 'act "$1" "$2"' {//}/{/.}
 	done
 	refuses 65 a/ '{/} gives an empty name' -- act out/{/}
