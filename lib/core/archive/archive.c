@@ -75,7 +75,7 @@ static void judge_by_own(struct archive_case *a, struct archive_observation *fil
 }
 
 /* Let a file that is recorded under its present name take its origin along. */
-static void take_origin(struct archive_case *a, struct archive_observation *file)
+static void claim_origin(struct archive_case *a, struct archive_observation *file)
 {
 	struct archive_record *origin = &a->records[file->origin];
 	const bool has_inode = file->stamp.inode == origin->stamp.inode;
@@ -141,7 +141,7 @@ static void judge_by_origin(struct archive_case *a, struct archive_observation *
 		file->verdict = ARCHIVE_INTACT;
 	else
 		judge_change(a, file);
-	take_origin(a, file);
+	claim_origin(a, file);
 	if (file->verdict == ARCHIVE_DAMAGED && !a->is_recording)
 		note_damage(a, file);
 	/* Another program may have listed the file under a name that it has left again. */
@@ -270,7 +270,7 @@ void archive_judge_early(struct archive_case *a, struct archive_observation *fil
 		file->verdict = ARCHIVE_INTACT;
 	}
 	set_origin(a, file, match.record);
-	take_origin(a, file);
+	claim_origin(a, file);
 }
 
 /* --- All other files. */

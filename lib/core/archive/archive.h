@@ -127,7 +127,7 @@ struct archive_case {
 	uint64_t (*hash_name)(const char *path);
 	uint64_t wall_ms;
 	const struct copy_evidence *copies; /* may be NULL */
-	bool ignores_renames; /* the tree is a mere copy, so each file is judged by its own record */
+	bool ignores_renames; /* the tree is a mere copy, so only own records count */
 	bool is_recording; /* an update judges, so a file that has not been added is lost */
 	struct archive_record *records;
 	struct archive_observation *files;

@@ -94,10 +94,10 @@ enum stamp_identity : uint8_t {
 };
 
 /*
- * Return whether `now` is a stamp of the file that `then` has recorded. An inode number alone proves
- * nothing, because that of a deleted file is reused at once. It identifies a file together with an
- * equal birth time. An equal size and mtime are accepted instead, because some file systems have no
- * birth times, and overlayfs changes them in a rename.
+ * Return whether `now` is a stamp of the file that `then` has recorded. An inode number alone
+ * proves nothing, because that of a deleted file is reused at once. It identifies a file together
+ * with an equal birth time. An equal size and mtime are accepted instead, because some file systems
+ * have no birth times, and overlayfs changes them in a rename.
  */
 enum stamp_identity stamp_identity(const struct stamp *now, const struct stamp *then,
 				   uint64_t wall_ms);

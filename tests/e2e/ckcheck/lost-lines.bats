@@ -452,9 +452,7 @@ make_archive()
 
 @test "ckcheck check -r: fails if a manifest has lost the line of a file" {
 	mkdir top
-	cd top
-	make_archive
-	cd ..
+	(cd top && make_archive)
 	ckcheck check -q -r top
 	sed -i /6$/d top/S
 	run -1 ckcheck check -q -r top

@@ -85,7 +85,7 @@ class File:
     def __init__(self, data):
         self.data = data
         self.good = data  # what it would have without damage
-        self.is_recorded = False  # an update has recorded `good` for it, and no edit has hidden that
+        self.is_recorded = False  # an update has recorded `good`, and no edit has hidden that
         self.is_reported = False
         self.has_rotted = False
 

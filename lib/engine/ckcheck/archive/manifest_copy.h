@@ -6,7 +6,7 @@
  * - the backup copy in the recovery directory, which is the newer one if the manifest was replaced
  *   with an old version together with its state.
  *
- * In a tree that is only scrubbed, it is STATE.failed, which a scrub leaves while a file has failed.
+ * In a tree that is only scrubbed, it is STATE.failed, which a scrub leaves after a failure.
  *
  * Earlier releases kept no STATE.manifest. Until an update has written one, the backup copy or else
  * MANIFEST.previous stands in for it. Those may be outdated, so a line of theirs counts only if the

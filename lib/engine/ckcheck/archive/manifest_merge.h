@@ -2,7 +2,7 @@
  * Takes back the lines that an archive's manifest has lost because another program has truncated,
  * converted or rewritten it, or has replaced it with an old version.
  *
- * The invariant is that other programs only add names. Every update leaves a copy of the manifest in
+ * Other programs can only add names. Every update leaves a copy of the manifest in
  * STATE.manifest. If the manifest differs from that copy when it is loaded, the two are merged in
  * memory, and each line gets its `source`:
  *

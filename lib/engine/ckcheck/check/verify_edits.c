@@ -1,5 +1,5 @@
 /*
- * Passes the files of `ckcheck check` and `audit` that differ from an archive's records to the core.
+ * Passes the files of `ckcheck check` and `audit` that differ from their records to the core.
  *
  * The files that match are only remembered. They are examined again if a verdict depends on whether
  * the tree is a copy.

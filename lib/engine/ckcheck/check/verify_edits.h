@@ -1,6 +1,6 @@
 /*
- * Lets `ckcheck check` and `audit` tell edited files from damaged ones if the manifest is that of an
- * archive (lines/judgement.h).
+ * Lets `ckcheck check` and `audit` tell edited files from damaged ones if the manifest is that of
+ * an archive (lines/judgement.h).
  *
  * These verbs read the manifest as a stream. This module loads the archive itself, but only once a
  * file mismatches, or if another program has changed the manifest, whose lines may then match

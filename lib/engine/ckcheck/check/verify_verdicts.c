@@ -96,7 +96,7 @@ static const char *count_problem(struct verifier *v, enum verify_edits_verdict v
 	return verdict == VERIFY_EDITED ? "EDITED" : "FAILED";
 }
 
-/* Count a file that differs, and return its verdict, or NULL to leave it to verifier_on_deferred. */
+/* Count a file that differs, and return its verdict. NULL leaves it to verifier_on_deferred. */
 static const char *judge_mismatch(struct verifier *v, const struct verify_job *job)
 {
 	const enum verify_edits_verdict verdict =

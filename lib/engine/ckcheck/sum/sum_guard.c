@@ -225,11 +225,10 @@ bool sum_guard_allows(const struct sum_guard *guard)
 	if (guard == NULL)
 		return true;
 	if (guard->lines.is_merge_incomplete && guard->lines.stray_failures > 0) {
-		log_error_hint(
-			LOG_TEXT(
-				"cannot write %s: it has lost the lines of damaged files, and its copy cannot be used",
-				guard->manifest),
-			"run the usual update command, and follow its hint");
+		log_error_hint(LOG_TEXT("cannot write %s: it has lost the lines of damaged files, "
+					"and its copy cannot be used",
+					guard->manifest),
+			       "run the usual update command, and follow its hint");
 		return false;
 	}
 	if (guard->damaged.count == 0)

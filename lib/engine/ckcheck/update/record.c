@@ -116,7 +116,7 @@ static void remove_entry(struct update *u, const struct archive_record *record)
 }
 
 /* Return the previous name of a file that is not damaged, or NULL, and remove that entry. */
-static const char *take_origin(struct update *u, const struct archive_observation *file)
+static const char *remove_origin(struct update *u, const struct archive_observation *file)
 {
 	if (!file->is_move)
 		return nullptr;
@@ -129,7 +129,7 @@ static void add_file(struct update *u, const struct difference *d,
 		     const struct archive_observation *file, uint8_t marks)
 {
 	const struct stamp stamp = racy_stamp(&d->stamp, d->is_racy);
-	const char *from = take_origin(u, file);
+	const char *from = remove_origin(u, file);
 
 	if (d->matches_line) {
 		manifest_edit_set_verified(&u->lines, &u->lines.items[d->line], stamp);
@@ -175,7 +175,7 @@ static void accept_listed(struct update *u, struct queued_file *q,
 	q->state = QUEUE_EDITED;
 	if (!q->is_first)
 		return;
-	from = take_origin(u, file);
+	from = remove_origin(u, file);
 	if (!file->is_covered || (file->reason == CHANGE_EDIT && !is_stop_in_effect(u)))
 		update_report_change(u, from == nullptr ? "CHANGED" : "MOVED", q->d.path, from);
 	if (is_edit || counts_as_overwritten(u, file))
@@ -274,7 +274,7 @@ void record_unreadable(struct update *u, const struct update_job *job)
 	origin = origin_of(u, &file);
 	index = origin->tag;
 	guard_add_unverified(u, &u->lines.items[index]); /* counts only during a stop */
-	(void)take_origin(u, &file); /* the old name is reported in either case */
+	(void)remove_origin(u, &file); /* the old name is reported in either case */
 	do {
 		line_verdict_set_unreadable(&u->lines, carry_line(u, d.path, index, origin),
 					    &job->hash);

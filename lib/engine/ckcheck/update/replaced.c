@@ -151,7 +151,7 @@ uint32_t replaced_find_record(struct update *u, const struct difference *d)
 		if (stamp_owners_differ(&d->stamp, &u->lines.items[version->line].stamp))
 			continue;
 		if (judgement_has_recorded(&u->judgement, d))
-			return ARCHIVE_NONE; /* these contents have been accepted under another name */
+			return ARCHIVE_NONE; /* they have been accepted under another name */
 		if (has_contents_of(d, version))
 			return judgement_add_record(&u->judgement, version->line);
 	}
