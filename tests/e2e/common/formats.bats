@@ -400,6 +400,15 @@ open_configuration()
 	for_each_sample configuration open_configuration
 }
 
+@test "formats: the state of a backup that is only scrubbed, with a failure" {
+	unpack_sample rc.12 ckcheck-backup
+	run -1 --separate-stderr ckcheck scrub -q SUMS
+	assert_output_is $'FAILED\ttree/1'
+	echo one >tree/1
+	ckcheck scrub -q SUMS
+	[ ! -e SUMS.state.failed ]
+}
+
 @test "formats: a test opens every sample" {
 	local sample name release
 
