@@ -138,6 +138,23 @@ make_archive()
 	done
 }
 
+@test "ckcheck: a rename that another program lists is no damage with two algorithms" {
+	mkdir two
+	echo first >two/a
+	echo second >two/b
+	{ md5sum --tag two/* && sha256sum --tag two/*; } >BOTH
+	ckcheck update BOTH two
+	mv two/a two/n
+	{ md5sum --tag two/* && sha256sum --tag two/*; } >BOTH
+	run -0 ckcheck update BOTH two
+	[[ $output == $'MOVED\ttwo/n\ttwo/a' ]]
+	mv two/n two/m
+	md5sum --tag two/m >>BOTH
+	run -0 ckcheck scrub BOTH
+	run -0 ckcheck update BOTH two
+	[[ $output == $'MOVED\ttwo/m\ttwo/n' ]]
+}
+
 @test "ckcheck update: a file that another program has listed is judged without a walk too" {
 	make_archive
 	mkdir q

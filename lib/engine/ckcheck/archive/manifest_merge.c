@@ -240,6 +240,22 @@ static uint32_t find_extra_algs(const struct merge *m)
 	return has_new && hash_probe(algs | known, NULL) == 0 ? algs | known : 0;
 }
 
+/*
+ * Return the algorithms of the copy if the manifest has a name that the copy lacks, and otherwise
+ * 0. That file may have been renamed, so it must be comparable with every entry.
+ */
+static uint32_t find_algs_for_added(const struct merge *m)
+{
+	uint32_t known = 0;
+	bool has_added = false;
+
+	for (size_t i = 0; i < m->result->count; i++)
+		has_added |= m->result->items[i].source == SOURCE_FOREIGN;
+	for (size_t i = 0; i < m->copy.lines.count && has_added; i++)
+		known |= manifest_edit_alg_of(m->result, &m->copy.lines.items[i]);
+	return known != 0 && hash_probe(known, NULL) == 0 ? known : 0;
+}
+
 enum exit_code manifest_merge(struct manifest_edit *edit, const struct verify_config *config,
 			      struct state_source *source)
 {
@@ -270,6 +286,8 @@ enum exit_code manifest_merge(struct manifest_edit *edit, const struct verify_co
 		key_table_release(&m.loaded.names);
 		mem_free(m.loaded.items);
 	}
+	if (edit->extra_algs == 0 && m.copy.lines.count > 0)
+		edit->extra_algs = find_algs_for_added(&m);
 	mem_free(m.is_listed);
 	map_release(&m.symlinks);
 	manifest_copy_release(&m.copy);

@@ -114,9 +114,9 @@ struct manifest_edit {
 	size_t count;
 	size_t loaded_count; /* lines that were read; those after them were added */
 	uint32_t verified_algs; /* bit set of the algorithms by which files have matched */
-	/* If another program has brought in other algorithms, every read computes these too. */
+	/* If another program has added algorithms or names, every read computes these too. */
 	uint32_t extra_algs;
-	struct manifest_edit *received; /* in that case, for an update: the lines that it found */
+	struct manifest_edit *received; /* for an update that converts: the lines that it found */
 	enum manifest_style style; /* style of the last entry */
 	enum manifest_encoding encoding; /* likewise; added entries get this encoding */
 	bool has_dot_prefix; /* names start with "./" */
