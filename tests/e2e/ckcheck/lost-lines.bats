@@ -430,6 +430,19 @@ make_archive()
 	done
 }
 
+@test "ckcheck scrub: a backup keeps a failure that its first scrub has found" {
+	make_archive
+	rm S.state*
+	rot p/6
+	run -1 ckcheck scrub -q S
+	sha256sum p/* >S
+	run -1 --separate-stderr ckcheck scrub -q S
+	assert_output_is $'FAILED\tp/6'
+	echo edited >>p/6
+	sha256sum p/* >S
+	ckcheck scrub -q S
+}
+
 @test "ckcheck scrub: a backup that has lost its state follows its manifest" {
 	make_archive
 	rm S.state*

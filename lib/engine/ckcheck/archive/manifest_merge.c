@@ -71,7 +71,12 @@ static bool is_binding(const struct merge *m, const struct manifest_edit_line *o
 	if (!manifest_merge_keeps_failure(old) || subtree_stat(&subtree_named, old->name, &st) < 0)
 		return false;
 	now = stamp_of(&st);
-	return now.inode == old->stamp.inode && stamp_age(&now, &old->stamp) == STAMP_SAME;
+	if (now.inode != old->stamp.inode)
+		return false;
+	/* A file that has never matched has the manifest's mtime in its stamp, if that is later. */
+	if (old->verified_s == 0)
+		return stamp_age(&now, &old->stamp) != STAMP_NEWER;
+	return stamp_age(&now, &old->stamp) == STAMP_SAME;
 }
 
 /* Return whether the copy's entry replaces the loaded one. Both are given by their first lines. */
