@@ -98,7 +98,9 @@ static enum exit_code refuse_copy(struct manifest_edit *edit, const char *path, 
 		return EXIT_YES;
 	log_error_hint(LOG_TEXT("%s has lost or changed lines, and its copy %s %s", edit->name,
 				path, reason),
-		       "%s; only if that is impossible, remove %s", remedy, HINT_PATH(path));
+		       "%s; only if that is impossible, remove %s, after which an update may "
+		       "record damaged files as good",
+		       remedy, HINT_PATH(path));
 	return code;
 }
 
