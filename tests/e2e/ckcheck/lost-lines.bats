@@ -507,6 +507,17 @@ make_archive()
 	assert_output_is $'FAILED\tp/6'
 }
 
+@test "ckcheck status: a changed manifest is not judged through another user's link" {
+	needs_root
+	make_archive
+	sed -i /6$/d S
+	ln -s . link
+	ckcheck status -C link S
+	chown -h 12345 link
+	run -66 ckcheck status -C link S
+	assert_output_has 'a symbolic link that another user owns'
+}
+
 @test "ckcheck: without STATE.manifest, lost lines come from the other copies" {
 	for protect in '' --protect=20%; do
 		make_archive $protect

@@ -63,6 +63,17 @@ hides_descriptors()
 	[ ! -e ran ]
 }
 
+@test "without a subreaper or a socket pair, once each records why an item has not started" {
+	# The process of a place first sets its parent-death signal and its name.
+	run -69 without prctl:error=EINVAL:when=3 once each a -- touch <<<ran
+	assert_output_has PR_SET_CHILD_SUBREAPER
+	assert_equal "$(once status a/ran | cut -f 2,3)" $'failed\t69'
+	run -1 without socketpair:error=ENFILE once each b -- touch <<<ran
+	assert_output_has 'cannot start a process'
+	assert_equal "$(once status b/ran | cut -f 2,3)" $'failed\t126'
+	[ ! -e ran ]
+}
+
 @test "without its own /proc, dlock refuses a command that it could not terminate" {
 	needs_mounts
 	run_tool unshare --pid --fork dlock name -- touch ran
@@ -188,6 +199,22 @@ hides_descriptors()
 		assert_status 69
 		assert_stderr_has 'needs the system call pidfd_open'
 	done
+}
+
+@test "without pidfd_open, hbmon does not wait as if --pid were absent" {
+	run_tool without pidfd_open:error=ENOSYS hbmon until --pid $$ -- touch ran
+	assert_status 69
+	assert_stderr_has 'needs the system call pidfd_open'
+	run_tool without pidfd_open:error=ENFILE hbmon until --pid $$ -- touch ran
+	assert_status 74
+	[ ! -e ran ]
+}
+
+@test "if the shell of --unless cannot be supervised or executed, hbmon wait ends" {
+	run -74 without prctl:error=EINVAL hbmon wait -w 1h --unless true unix:absent
+	assert_output_has '--unless: cannot supervise a command'
+	run -126 without execve:error=EACCES hbmon wait -w 1h --unless true unix:absent
+	assert_output_has 'cannot run the command of --unless: permission denied'
 }
 
 @test "without a boot ID, a local store names the missing file" {

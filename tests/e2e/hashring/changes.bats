@@ -351,3 +351,15 @@ predicts_loss() {
 	run -1 hashring node --ring ring --max-move 30 live - <<<a
 	cmp ring old
 }
+
+@test "hashring node live: an empty list or a malformed ring is the only error reported" {
+	local unchanged=$'\nhashring: ring: not modified'
+
+	run_tool hashring node --ring ring live /dev/null
+	assert_status 65
+	assert_stderr_is "hashring: /dev/null: the list of live nodes is empty$unchanged"
+	echo 'node d heavy' >>ring
+	run_tool hashring node --ring ring live - <<<a
+	assert_status 65
+	assert_stderr_is "hashring: ring: line 5: not KEY=VALUE: heavy$unchanged"
+}

@@ -197,6 +197,15 @@ start_server()
 	done
 }
 
+@test "an ext4 that turns read-only and then fails fsync crashes the run" {
+	needs_strace
+	make_disk ext4
+	run_tool inside strace -f -o trace -P "$PWD/disk" -e inject=fsync:error=EROFS \
+		once copy -c 'cp orders disk; unshare -m mount -o remount,ro disk'
+	assert_status 120
+	assert_stderr_has "cannot flush $PWD/disk"
+}
+
 @test "root's flushes of a disk that is known to be dead crash no run of another user" {
 	make_disk ext4
 	inside chmod 700 disk

@@ -112,6 +112,16 @@ load ../../lib/runbook
 	run_is crashed
 }
 
+@test "flush: a write that the root has lost is noticed without the table of mounts" {
+	needs_strace
+	compile_preload failing_sync
+	FAILING_SYNC_DIR=/ FAILING_SYNC_COUNT=1 run -120 strace -f -o trace \
+		-P /proc/self/mountinfo -e inject=openat:error=EACCES \
+		-E "LD_PRELOAD=$PWD/failing_sync.so" once r -- true
+	grep -q INJECTED trace
+	run_is crashed
+}
+
 @test "hints: a runbook under a lock gets no line that would resume it without the lock" {
 	runbook <<<'once step a -- act a'
 	touch a.fail

@@ -107,6 +107,14 @@ failing()
 	assert_output_has 'the store did not return the value'
 }
 
+@test "paxosctl decide: a loss after an unconfirmed write leaves the outcome unknown" {
+	respond "$EMPTY" '503 {"code":14,"message":"etcdserver: request timed out"}' \
+		'200 {"header":{"revision":"1","lost":true}}'
+	run -120 paxosctl decide --store-timeout 1m color red
+	assert_output_has accept-loss
+	run -69 paxosctl decide --store-timeout 1m color red
+}
+
 @test "paxosctl decide --wait: exits 0 only with a decision" {
 	local created="{\"result\":{$HEADER,\"created\":true}}"
 	local compacted="{\"result\":{$HEADER,\"canceled\":true,\"compact_revision\":\"5\"}}"

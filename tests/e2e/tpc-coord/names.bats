@@ -102,7 +102,7 @@ crash_before()
 	tpc-coord commit --log A served
 	run_tool tpc-coord begin --log A --id served plan
 	assert_status 122
-	[[ $stderr != *'old copy'* ]]
+	assert_stderr_is 'tpc-coord: served: this name belongs to a committed transaction'
 	run -122 tpc-coord run --log copy --id paid plan
 	mv A lost
 	cp -a copy A
@@ -136,7 +136,8 @@ crash_before()
 overtake()
 {
 	# shellcheck disable=SC2086 # several words
-	env "$1" LD_PRELOAD="$PWD/die_at.so" tpc-coord run --id paid -t 600 $2 plan 3>&- &
+	env "$1" LD_PRELOAD="$PWD/die_at.so ${LD_PRELOAD:-}" \
+		tpc-coord run --id paid -t 600 $2 plan 3>&- &
 	stalled=$!
 	servers+=("$stalled")
 	wait_until 20 grep -q '^State:.T' "/proc/$stalled/status"
@@ -155,6 +156,12 @@ overtake()
 
 @test "names: a log loses a name that a call with --store claims at the same moment" {
 	overtake STOP_AFTER=/v3/lease/grant '--log A' "--log B --store $store_url"
+	run -1 paxosctl get -t 60s holdfast/tpc/owner/paid
+}
+
+@test "names: a log loses a name that another log claims at the same moment" {
+	hold_clock_until never overtake STOP_AFTER=/v3/lease/grant '--log A' '--log B'
+	paxosctl get -t 60s holdfast/tpc/owner/paid | grep -F "the log $PWD/B on"
 }
 
 @test "names: a claim that a log has left behind does not stop its own call with --store" {
