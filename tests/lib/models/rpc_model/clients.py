@@ -204,7 +204,8 @@ class Client:
             totals = re.search(r"(?m)^rpc: \d+ hosts?: ([^(\n]*)", result.errors.decode())[1]
             summary = collections.Counter(
                 {state: int(count) for count, state in map(str.split, totals.split(","))})
-            self.history.fleets.append(FleetRun(attempts, window, batch, max_failures,
+            failure_limit = max_failures or (1 if batch else 0)  # the default with --batch
+            self.history.fleets.append(FleetRun(attempts, window, batch, failure_limit,
                                                 result.status, rows, summary, retry, is_keyed,
                                                 is_resumed))
         return attempts[0]
