@@ -292,7 +292,7 @@ stores()
 	start mon1
 	key=wrong start mon2
 	start mon3
-	run -0 hbmon set -l "${address[mon1]}" web1 maintenance=on until=+1h
+	run -0 hbmon set -l "${address[mon1]}" 'web1*' maintenance=on until=+1h
 	assert_output_has "monitor ${address[mon2]} has not confirmed"
 	wait_until 60 counts mon1 2
 	counts mon2 1
