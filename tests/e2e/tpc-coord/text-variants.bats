@@ -36,8 +36,9 @@ run_plan='effects tpc-coord run --log log plan'
 	printf '%s\n' 'lite sqlite:db' "	insert into note values ('Zoë')" 'files file:a' \
 		'	link current v2' >plan
 	reads_variants plan "$run_plan"
-	printf '%s\n' ':v text' '# the entry is last' 'lite sqlite:db < work' >plan
-	echo "insert into note values ('x')" >work
+	printf '%s\n' ':v text' 'lite sqlite:db' '	insert into note values (:v)' \
+		'# the entry is last' 'files file:a < work' >plan
+	echo 'link current v2' >work
 	reads_variants plan 'effects tpc-coord run --log log -v v=1 plan'
 }
 

@@ -371,9 +371,13 @@ static void change_workload(void)
 {
 	static const uint64_t maintenance_days[] = { 0, 3, 29, 31, 60 };
 	const unsigned subject = below(&workload, SUBJECTS), choice = below(&workload, 16);
-	const char *selector = below(&workload, 4) == 0 ? "group=team1" : subject_names[subject];
 	struct declaration d = world.declarations[subject];
+	char own[TEXT_BYTES];
+	const char *selector = below(&workload, 4) == 0 ? "group=team1" : own;
 
+	/* A plain name must be known to the monitor, which is certain only for a declared job. */
+	(void)snprintf(own, sizeof(own), "%s%s", subject_names[subject],
+		       subject < JOBS && !d.is_removed ? "" : "*");
 	if (choice == 0) {
 		maintain(selector,
 			 maintenance_days[below(&workload, ARRAY_COUNT(maintenance_days))] *
