@@ -8,7 +8,7 @@ check-layers:
 	@dev/check/check-layers
 	@dev/check/check-names
 	@dev/check/check-paths
-check-pure: $(LIB)
+check-pure: $(TEST_LIB)
 	@dev/check/check-pure $(B)
 check-glibc: all
 	@dev/check/check-glibc $(TOOLS:%=$(BIN)/%)

@@ -5,7 +5,7 @@
 #include <stddef.h>
 
 #include "cli/opt.h"
-#include "common.h"
+#include "bin/dcount/verbs/common.h"
 
 #include "base/banned.h"
 

@@ -4,7 +4,7 @@
 #include <stddef.h>
 
 #include "cli/opt.h"
-#include "common.h"
+#include "bin/dlock/verbs/common.h"
 
 #include "base/banned.h"
 

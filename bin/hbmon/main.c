@@ -2,7 +2,7 @@
  * hbmon: a heartbeat monitor and failure detector. This file lists its verbs.
  */
 #include "os/thread.h"
-#include "verbs.h"
+#include "bin/hbmon/verbs/verbs.h"
 
 #include "base/banned.h"
 

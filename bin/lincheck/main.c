@@ -7,7 +7,7 @@
 #include "core/history/event.h"
 #include "core/history/model.h"
 #include "os/thread_pool.h"
-#include "check.h"
+#include "bin/lincheck/verbs/check.h"
 
 #include "base/banned.h"
 

@@ -4,7 +4,7 @@
 #include <stddef.h>
 
 #include "cli/opt.h"
-#include "verbs.h"
+#include "bin/paxosctl/verbs/verbs.h"
 
 #include "base/banned.h"
 

@@ -5,8 +5,8 @@
 #include <stddef.h>
 
 #include "cli/opt.h"
-#include "options.h"
-#include "run.h"
+#include "bin/paxosd/verbs/options.h"
+#include "bin/paxosd/verbs/run.h"
 
 #include "base/banned.h"
 

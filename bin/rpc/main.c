@@ -3,9 +3,9 @@
  */
 #include <string.h>
 
-#include "engine/rpc/exec/launch.h"
-#include "engine/rpc/job/job_runner.h"
-#include "verbs.h"
+#include "bin/rpc/exec/launch.h"
+#include "bin/rpc/job/job_runner.h"
+#include "bin/rpc/verbs/verbs.h"
 
 #include "base/banned.h"
 

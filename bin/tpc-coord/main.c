@@ -5,7 +5,7 @@
 
 #include "core/txn/txn.h"
 #include "os/thread.h"
-#include "verbs.h"
+#include "bin/tpc-coord/verbs/verbs.h"
 
 #include "base/banned.h"
 

@@ -21,7 +21,7 @@ CHECK = re.compile(r"trust_check_\w+|permissions_check_\w+")
 DENIAL = re.compile(r"DENIED|-EACCES|-EPERM|UNAUTHENTICATED|UNAUTHORIZED|FORBIDDEN")
 VERIFICATION = re.compile(r"verify_mac|_verify\(|is_allowed\(|_allows\(|is_trusted\(|_trusts_"
                           r"|kv_auth_may|is_planted\(|trust_has_owner\(|hmac\w*equal")
-GUARDED_FILE = re.compile(r"lib/.*/(auth|auth_rights|authenticate|authority|signature|allow_list"
+GUARDED_FILE = re.compile(r".*/(auth|auth_rights|authenticate|authority|signature|allow_list"
                           r"|\w*trust|safe_path|tls_(session|certificates|issuers))\.c")
 ERROR_CHECK = re.compile(r"(r|n|\w*fd) [<!=]=? 0")
 

@@ -16,7 +16,7 @@
 #include "cli/wait_notice.h"
 #include "os/clock.h"
 #include "os/fd.h"
-#include "os/file_lock.h"
+#include "os/fs/file_lock.h"
 #include "os/log.h"
 #include "os/thread.h"
 

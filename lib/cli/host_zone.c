@@ -12,7 +12,7 @@
 #include "base/array.h"
 #include "base/buf.h"
 #include "base/path.h"
-#include "os/file.h"
+#include "os/fs/file.h"
 
 #define BANNED_HOME_OF_ENVIRONMENT
 #include "base/banned.h"

@@ -13,7 +13,7 @@
 
 #include "base/limit.h"
 #include "os/fd.h"
-#include "os/file.h"
+#include "os/fs/file.h"
 #include "os/log.h"
 
 #include "base/banned.h"

@@ -13,8 +13,8 @@
 
 #include "base/arena.h"
 #include "base/span.h"
-#include "core/kv/program.h"
-#include "core/kv/reply.h"
+#include "core/kv/request/program.h"
+#include "core/kv/request/reply.h"
 
 #define NAMESPACE_ROOT "holdfast-ns/"
 

@@ -8,7 +8,7 @@
  */
 #include "client/pages.h"
 
-#include "core/kv/limit.h"
+#include "core/kv/request/limit.h"
 
 #include "base/banned.h"
 

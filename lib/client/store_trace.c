@@ -11,9 +11,9 @@
 #include <string.h>
 
 #include "base/url.h"
+#include "cli/trace.h"
 #include "client/namespace.h"
 #include "os/clock.h"
-#include "os/trace.h"
 
 #include "base/banned.h"
 

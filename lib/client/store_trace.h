@@ -1,6 +1,6 @@
 /*
  * Writes events about the selected store and its requests to the diagnostic trace that
- * HOLDFAST_TRACE enables (os/trace.h).
+ * HOLDFAST_TRACE enables (cli/trace.h).
  */
 #ifndef CLIENT_STORE_TRACE_H
 #define CLIENT_STORE_TRACE_H

@@ -25,7 +25,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/span.h"
-#include "core/kv/program.h"
+#include "core/kv/request/program.h"
 
 struct txn_text {
 	struct kv_program program;

@@ -14,7 +14,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "daemon/log_limit.h"
-#include "os/key_file.h"
+#include "os/fs/key_file.h"
 
 #include "base/banned.h"
 

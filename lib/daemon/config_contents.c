@@ -15,7 +15,7 @@
 #include "cli/opt_value.h"
 #include "codec/hash/xxh.h"
 #include "net/tls/tls_options.h"
-#include "os/file.h"
+#include "os/fs/file.h"
 
 #include "base/banned.h"
 

@@ -17,7 +17,7 @@
 #include "cli/opt_help.h"
 #include "cli/opt_parse.h"
 #include "cli/opt_value.h"
-#include "os/trust.h"
+#include "os/fs/trust.h"
 
 #include "base/banned.h"
 

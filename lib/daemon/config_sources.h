@@ -3,8 +3,8 @@
  * fragments, which are the files FILE.d/NAME.conf, in bytewise order of their names.
  *
  * Each file, and the directory FILE.d, must be trusted, which means that only root or the daemon's
- * user can change it (os/trust.h). Only regular files and /dev/null are read, so that a named pipe
- * cannot block a running daemon.
+ * user can change it (os/fs/trust.h). Only regular files and /dev/null are read, so that a named
+ * pipe cannot block a running daemon.
  */
 #ifndef DAEMON_CONFIG_SOURCES_H
 #define DAEMON_CONFIG_SOURCES_H

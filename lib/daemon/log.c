@@ -23,6 +23,7 @@
 #include "base/printable.h"
 #include "base/redact.h"
 #include "base/utf8.h"
+#include "cli/trace.h"
 #include "codec/json/json_string.h"
 #include "codec/json/json_write.h"
 #include "os/clock.h"
@@ -30,7 +31,6 @@
 #include "os/log.h"
 #include "os/log_queue.h"
 #include "os/terminal.h"
-#include "os/trace.h"
 
 #include "base/banned.h"
 

@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "base/num.h"
-#include "os/directory.h"
-#include "os/file.h"
+#include "os/fs/directory.h"
+#include "os/fs/file.h"
 
 #include "base/banned.h"
 

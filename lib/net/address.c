@@ -15,8 +15,8 @@
 #include "base/redact.h"
 #include "base/splitmix.h"
 #include "base/url.h"
+#include "cli/trace.h"
 #include "os/fd.h"
-#include "os/trace.h"
 
 #include "base/banned.h"
 

@@ -9,9 +9,9 @@
 #include <errno.h>
 #include <string.h>
 
+#include "cli/trace.h"
 #include "net/socket.h"
 #include "os/clock.h"
-#include "os/trace.h"
 
 #include "base/banned.h"
 

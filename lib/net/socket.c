@@ -12,8 +12,8 @@
 #include <sys/socket.h>
 
 #include "base/array.h"
+#include "cli/trace.h"
 #include "os/fd.h"
-#include "os/trace.h"
 
 #include "base/banned.h"
 

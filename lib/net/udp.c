@@ -8,9 +8,9 @@
 #include <sys/socket.h>
 #include <time.h>
 
+#include "cli/trace.h"
 #include "net/socket.h"
 #include "os/fd.h"
-#include "os/trace.h"
 
 #include "base/banned.h"
 

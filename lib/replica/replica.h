@@ -29,7 +29,7 @@
 #include "core/cluster/members.h"
 #include "core/kv/entry.h"
 #include "core/kv/kv.h"
-#include "core/kv/reply.h"
+#include "core/kv/request/reply.h"
 #include "net/loop.h"
 
 struct replica;

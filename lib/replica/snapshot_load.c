@@ -8,7 +8,7 @@
 
 #include <errno.h>
 
-#include "core/kv/snapshot.h"
+#include "core/kv/snapshot/snapshot.h"
 #include "storage/snapshot_file.h"
 
 #include "base/banned.h"

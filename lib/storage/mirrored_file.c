@@ -16,7 +16,7 @@
 #include "codec/crc/crc.h"
 #include "codec/wire.h"
 #include "os/fd.h"
-#include "os/file.h"
+#include "os/fs/file.h"
 
 #include "base/banned.h"
 

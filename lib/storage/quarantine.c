@@ -10,7 +10,7 @@
 
 #include "base/mem.h"
 #include "base/path.h"
-#include "os/file.h"
+#include "os/fs/file.h"
 
 #include "base/banned.h"
 

@@ -21,7 +21,7 @@
 #include "base/array.h"
 #include "base/mem.h"
 #include "os/fd.h"
-#include "os/file.h"
+#include "os/fs/file.h"
 #include "os/log.h"
 #include "os/random.h"
 #include "storage/shared_file.h"

@@ -26,7 +26,7 @@
 
 /*
  * Return the path with a suffix appended after following symbolic links, which is how SQLite names
- * its auxiliary files. A path that os/safe_path refuses is not resolved. The caller frees the
+ * its auxiliary files. A path that os/fs/safe_path refuses is not resolved. The caller frees the
  * result with mem_free.
  */
 char *shared_file_sibling_path(const char *path, const char *suffix);

@@ -23,9 +23,9 @@
 #include "codec/crc/crc.h"
 #include "codec/hex.h"
 #include "codec/wire.h"
-#include "os/directory.h"
 #include "os/fd.h"
-#include "os/file.h"
+#include "os/fs/directory.h"
+#include "os/fs/file.h"
 #include "os/log.h"
 
 #include "base/banned.h"

@@ -18,7 +18,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/path.h"
-#include "os/file.h"
+#include "os/fs/file.h"
 #include "os/log.h"
 
 #include "base/banned.h"

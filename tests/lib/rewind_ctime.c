@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "engine/ckcheck/state/state_file.h"
+#include "bin/ckcheck/state/state_file.h"
 #include "os/out.h"
 
 struct rewinding {

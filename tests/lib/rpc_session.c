@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "engine/rpc/call_link.h"
-#include "engine/rpc/client/retry.h"
+#include "bin/rpc/link/call_link.h"
+#include "bin/rpc/client/retry.h"
 
 struct session {
 	struct loop *loop;

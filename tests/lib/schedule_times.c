@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "engine/hbmon/job/schedule_open.h"
+#include "bin/hbmon/job/schedule_open.h"
 
 int main(void)
 {

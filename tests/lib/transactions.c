@@ -30,7 +30,7 @@
 #include "net/sql/sql.h"
 #include "net/unix_socket.h"
 #include "os/fd.h"
-#include "os/file.h"
+#include "os/fs/file.h"
 
 enum {
 	CLIENTS_MAX = 1000

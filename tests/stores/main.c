@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "client/open/store_open.h"
-#include "os/file.h"
+#include "os/fs/file.h"
 #include "stores/world.h"
 
 enum {

@@ -1,6 +1,6 @@
 /*
- * Helpers that send requests to engine/paxosd/api on the fake host of unit/api_host.h and check the
- * responses.
+ * Helpers that send requests to bin/paxosd/api/api on the fake host of unit/api_host.h and check
+ * the responses.
  */
 #ifndef UNIT_API_ASK_H
 #define UNIT_API_ASK_H

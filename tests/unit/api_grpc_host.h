@@ -5,7 +5,7 @@
 #ifndef UNIT_API_GRPC_HOST_H
 #define UNIT_API_GRPC_HOST_H
 
-#include "engine/paxosd/grpc/service.h"
+#include "bin/paxosd/grpc/service.h"
 #include "net/grpc/grpc_server.h"
 #include "unit/api_ask.h"
 

@@ -1,5 +1,5 @@
 /*
- * A fake host for testing engine/paxosd/api without sockets, a disk or real time.
+ * A fake host for testing bin/paxosd/api/api without sockets, a disk or real time.
  *
  * The replica applies each write immediately to a real store, responses are recorded, and the clock
  * advances only in host_pass(). The definitions here override those in the library.
@@ -13,9 +13,9 @@
 #include "base/buf.h"
 #include "codec/wire_buf.h"
 #include "core/kv/lease.h"
-#include "core/kv/limit.h"
+#include "core/kv/request/limit.h"
 #include "daemon/audit.h"
-#include "engine/paxosd/api.h"
+#include "bin/paxosd/api/api.h"
 #include "net/http/http_server.h"
 #include "net/loop.h"
 #include "net/tls/tls_session.h"

@@ -8,7 +8,7 @@
 #include "codec/wire_buf.h"
 #include "core/kv/kv.h"
 #include "core/kv/lease.h"
-#include "core/kv/limit.h"
+#include "core/kv/request/limit.h"
 #include "unit/unit.h"
 
 struct kvs {

@@ -1,17 +1,17 @@
 /*
  * Encodes a request to a database store as an array of byte strings (fields).
  *
- * A program (core/kv/program.h) is encoded as a flat list of instructions, in which jumps skip the
- * branches that a transaction does not take. The program already lists its operations in preorder,
- * so one pass translates them. The target of a jump is filled in at the end of the branch that the
- * jump skips.
+ * A program (core/kv/request/program.h) is encoded as a flat list of instructions, in which jumps
+ * skip the branches that a transaction does not take. The program already lists its operations in
+ * preorder, so one pass translates them. The target of a jump is filled in at the end of the branch
+ * that the jump skips.
  */
 #include "client/database/database_request.h"
 
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "core/kv/limit.h"
+#include "core/kv/request/limit.h"
 
 #include "base/banned.h"
 

@@ -14,7 +14,7 @@
 
 #include "base/arena.h"
 #include "base/span.h"
-#include "core/kv/program.h"
+#include "core/kv/request/program.h"
 
 struct database_request {
 	struct span *fields;

@@ -13,7 +13,7 @@
 #include "base/url.h"
 #include "client/database/database_client.h"
 #include "client/database/database_watch.h"
-#include "core/kv/limit.h"
+#include "core/kv/request/limit.h"
 #include "os/clock.h"
 #include "os/random.h"
 

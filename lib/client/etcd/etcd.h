@@ -19,8 +19,8 @@
 #include "base/span.h"
 #include "client/store.h"
 #include "codec/protocol/message.h"
-#include "core/kv/program.h"
-#include "core/kv/reply.h"
+#include "core/kv/request/program.h"
+#include "core/kv/request/reply.h"
 
 enum etcd_kind {
 	ETCD_READ, /* changes nothing */

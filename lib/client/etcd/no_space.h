@@ -8,8 +8,8 @@
 #ifndef CLIENT_ETCD_NO_SPACE_H
 #define CLIENT_ETCD_NO_SPACE_H
 
-#include "core/kv/program.h"
-#include "core/kv/reply.h"
+#include "core/kv/request/program.h"
+#include "core/kv/request/reply.h"
 
 /*
  * Build a program that has the conditions of `program`, but reads each key instead of changing it.

@@ -13,13 +13,13 @@
 
 #include "base/mem.h"
 #include "base/url.h"
+#include "cli/trace.h"
 #include "client/kubernetes/kube_json.h"
 #include "client/kubernetes/kube_pod.h"
 #include "net/http/http_client.h"
 #include "os/clock.h"
-#include "os/key_file.h"
+#include "os/fs/key_file.h"
 #include "os/random.h"
-#include "os/trace.h"
 
 #include "base/banned.h"
 

@@ -11,8 +11,8 @@
 #include <string.h>
 
 #include "base/url.h"
-#include "os/file.h"
-#include "os/key_file.h"
+#include "os/fs/file.h"
+#include "os/fs/key_file.h"
 
 #include "base/banned.h"
 

@@ -19,8 +19,8 @@
 #include "codec/base64.h"
 #include "codec/wire_buf.h"
 #include "core/kv/lease.h"
-#include "core/kv/limit.h"
-#include "core/kv/snapshot.h"
+#include "core/kv/request/limit.h"
+#include "core/kv/snapshot/snapshot.h"
 
 #include "base/banned.h"
 

@@ -18,7 +18,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "codec/wire.h"
-#include "core/kv/limit.h"
+#include "core/kv/request/limit.h"
 
 #include "base/banned.h"
 

@@ -9,8 +9,8 @@
 #define CLIENT_LOCAL_LOCAL_KEYS_H
 
 #include "client/local/local_state.h"
-#include "core/kv/program.h"
-#include "core/kv/reply.h"
+#include "core/kv/request/program.h"
+#include "core/kv/request/reply.h"
 
 struct local_version {
 	struct kv_item item; /* the value is empty if it is in a blob */

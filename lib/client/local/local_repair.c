@@ -12,7 +12,7 @@
 #include "base/mem.h"
 #include "client/local/local_leases.h"
 #include "client/store.h"
-#include "core/kv/limit.h"
+#include "core/kv/request/limit.h"
 #include "os/fd.h"
 #include "os/log.h"
 #include "storage/replacement.h"

@@ -7,7 +7,7 @@
 #include "client/local/local_run.h"
 
 #include "client/local/local_range.h"
-#include "core/kv/compare.h"
+#include "core/kv/request/compare.h"
 
 #include "base/banned.h"
 

@@ -1,5 +1,5 @@
 /*
- * Runs a program of comparisons and operations (core/kv/program.h) on a local: store. Like
+ * Runs a program of comparisons and operations (core/kv/request/program.h) on a local: store. Like
  * core/kv/run, it makes three passes: it chooses the branch of each transaction, checks the chosen
  * operations for errors, and executes them. Private to client/local.
  */
@@ -7,7 +7,7 @@
 #define CLIENT_LOCAL_LOCAL_RUN_H
 
 #include "client/local/local_leases.h"
-#include "core/kv/limit.h"
+#include "core/kv/request/limit.h"
 
 struct local_run {
 	const struct kv_program *program; /* checked by kv_program_check */

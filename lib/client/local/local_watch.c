@@ -13,7 +13,7 @@
 #include "base/mem.h"
 #include "client/local/local_request.h"
 #include "client/local/local_store.h"
-#include "core/kv/limit.h"
+#include "core/kv/request/limit.h"
 #include "core/kv/watch.h"
 #include "os/clock.h"
 

@@ -14,8 +14,8 @@
 #include "base/redact.h"
 #include "codec/hex.h"
 #include "codec/ini_syntax.h"
-#include "os/file.h"
-#include "os/trust.h"
+#include "os/fs/file.h"
+#include "os/fs/trust.h"
 
 #include "base/banned.h"
 

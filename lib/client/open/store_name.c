@@ -13,7 +13,7 @@
 #include "base/shell_quote.h"
 #include "base/url.h"
 #include "client/open/store_url.h"
-#include "os/user_path.h"
+#include "os/fs/user_path.h"
 #include "storage/shared_file.h"
 
 #include "base/banned.h"

@@ -11,7 +11,7 @@
 #include "base/num.h"
 #include "client/pages.h"
 #include "codec/hex.h"
-#include "core/kv/limit.h"
+#include "core/kv/request/limit.h"
 
 #include "base/banned.h"
 

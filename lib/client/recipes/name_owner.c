@@ -10,7 +10,7 @@
 
 #include "base/num.h"
 #include "client/recipes/decision.h"
-#include "core/kv/limit.h"
+#include "core/kv/request/limit.h"
 #include "os/clock.h"
 #include "os/random.h"
 

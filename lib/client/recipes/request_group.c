@@ -8,7 +8,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "client/recipes/request_program.h"
-#include "core/kv/limit.h"
+#include "core/kv/request/limit.h"
 
 #include "base/banned.h"
 

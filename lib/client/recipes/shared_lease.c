@@ -9,7 +9,7 @@
 
 #include "base/num.h"
 #include "codec/hex.h"
-#include "core/kv/limit.h"
+#include "core/kv/request/limit.h"
 
 #include "base/banned.h"
 

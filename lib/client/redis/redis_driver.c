@@ -26,7 +26,7 @@
 #include "client/redis/sentinel.h"
 #include "codec/hash/sha1.h"
 #include "os/clock.h"
-#include "os/key_file.h"
+#include "os/fs/key_file.h"
 
 #include "base/banned.h"
 

@@ -59,7 +59,7 @@ local HISTORY_WHEN_FULL = { revisions = 100, bytes = 2 ^ 16 }
 local HISTORY_MS = 3600 * 1000
 local HISTORY_PART = 64 -- of maxmemory, so that the history displaces few keys of other users
 
--- From core/kv/error.h and core/kv/program.h.
+-- From core/kv/request/error.h and core/kv/request/program.h.
 local ERR = {
 	KEY_NOT_FOUND = 2, COMPACTED = 7, FUTURE_REVISION = 8, LEASE_NOT_FOUND = 10,
 	TTL_TOO_LARGE = 12, TOO_LARGE = 13, MALFORMED = 15, WORK_LIMIT = 35, LEASE_FULL = 36,

@@ -44,7 +44,7 @@ enum par2_type {
 	PAR2_CHECKSUMS,
 	PAR2_RECOVERY,
 	PAR2_CREATOR,
-	PAR2_MEMBERS, /* specific to holdfast: engine/ckcheck/recovery/member_packet.h */
+	PAR2_MEMBERS, /* specific to holdfast: bin/ckcheck/recovery/member_packet.h */
 	PAR2_OTHER
 };
 

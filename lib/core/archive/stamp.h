@@ -10,7 +10,7 @@
 
 struct file_access {
 	uint32_t uid, gid;
-	uint16_t mode; /* the type and the plain mode (os/permissions.h); 0 if unknown */
+	uint16_t mode; /* the type and the plain mode (os/fs/permissions.h); 0 if unknown */
 	uint8_t acl_rights; /* the most that an ACL grants to any user but the owner, from 0 to 7 */
 };
 

@@ -4,7 +4,7 @@
 #include "core/cluster/batch.h"
 
 #include "base/assert.h"
-#include "core/kv/limit.h"
+#include "core/kv/request/limit.h"
 
 #include "base/banned.h"
 

@@ -8,7 +8,8 @@
  *		while (cluster_state_next(&state, &reply))
  *			...the reply to one request in the batch...
  *
- * A snapshot is the output of cluster_state_encode followed by a store snapshot (core/kv/snapshot).
+ * A snapshot is the output of cluster_state_encode followed by a store snapshot
+ * (core/kv/snapshot/snapshot).
  */
 #ifndef CORE_CLUSTER_STATE_H
 #define CORE_CLUSTER_STATE_H

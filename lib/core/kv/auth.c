@@ -14,7 +14,7 @@
 #include "base/mem.h"
 #include "codec/hash/xxh.h"
 #include "codec/wire_buf.h"
-#include "core/kv/limit.h"
+#include "core/kv/request/limit.h"
 #include "core/kv/state.h"
 
 #include "base/banned.h"

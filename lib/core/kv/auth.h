@@ -17,8 +17,8 @@
 #include "base/span.h"
 #include "codec/wire.h"
 #include "collections/tree.h"
-#include "core/kv/error.h"
-#include "core/kv/program.h"
+#include "core/kv/request/error.h"
+#include "core/kv/request/program.h"
 
 struct kv;
 struct kv_entry;

@@ -21,7 +21,7 @@
 
 #include "base/assert.h"
 #include "codec/wire.h"
-#include "core/kv/limit.h"
+#include "core/kv/request/limit.h"
 #include "core/kv/state.h"
 #include "core/kv/work.h"
 

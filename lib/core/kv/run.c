@@ -17,10 +17,10 @@
 #include "core/kv/run.h"
 
 #include "base/assert.h"
-#include "core/kv/compare.h"
 #include "core/kv/lease.h"
-#include "core/kv/limit.h"
 #include "core/kv/range.h"
+#include "core/kv/request/compare.h"
+#include "core/kv/request/limit.h"
 #include "core/kv/state.h"
 #include "core/kv/work.h"
 #include "core/kv/write.h"

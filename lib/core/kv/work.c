@@ -6,7 +6,7 @@
 
 #include "core/kv/hash.h"
 #include "core/kv/kv.h"
-#include "core/kv/limit.h"
+#include "core/kv/request/limit.h"
 
 #include "base/banned.h"
 

@@ -19,7 +19,7 @@
 
 #include <stdint.h>
 
-#include "core/kv/program.h"
+#include "core/kv/request/program.h"
 #include "core/kv/state.h"
 
 struct kv_work {

@@ -12,7 +12,7 @@
  * - When the clock advances by three hours or more, or goes back by more than three hours, every
  *   job follows the clock.
  *
- * engine/hbmon/job/schedule_open.h creates a schedule from the name of a zone.
+ * bin/hbmon/job/schedule_open.h creates a schedule from the name of a zone.
  */
 #ifndef CORE_SCHEDULE_SCHEDULE_H
 #define CORE_SCHEDULE_SCHEDULE_H

@@ -54,7 +54,7 @@ void txn_request_write(struct wire_writer *w, const struct txn_request *r);
 
 struct txn_reply {
 	uint8_t status; /* 0 on success; otherwise an exit status, which `why` explains */
-	uint8_t outcome; /* enum transaction_outcome (engine/tpc-coord/transaction/transaction.h) */
+	uint8_t outcome; /* enum transaction_outcome (bin/tpc-coord/transaction/transaction.h) */
 	bool is_late; /* aborted because the deadline passed */
 	bool is_retryable; /* aborted, but another attempt may succeed */
 	bool has_passed; /* a dry run without a failure; never sent by a server */

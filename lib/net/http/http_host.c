@@ -12,7 +12,7 @@
 
 #include "base/limit.h"
 #include "base/url.h"
-#include "os/file.h"
+#include "os/fs/file.h"
 
 #include "base/banned.h"
 

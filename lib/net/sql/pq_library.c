@@ -10,8 +10,8 @@
 
 #include "base/assert.h"
 #include "base/url.h"
+#include "cli/trace.h"
 #include "net/sql/client_files.h"
-#include "os/trace.h"
 
 #include "base/banned.h"
 

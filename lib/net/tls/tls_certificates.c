@@ -15,12 +15,12 @@
 
 #include "base/buf.h"
 #include "base/num.h"
+#include "cli/trace.h"
 #include "codec/hash/xxh.h"
 #include "os/clock.h"
-#include "os/file.h"
-#include "os/piped_secret.h"
-#include "os/trace.h"
-#include "os/trust.h"
+#include "os/fs/file.h"
+#include "os/fs/piped_secret.h"
+#include "os/fs/trust.h"
 
 #include "base/banned.h"
 

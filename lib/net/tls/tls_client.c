@@ -14,7 +14,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "codec/hash/xxh.h"
-#include "os/file.h"
+#include "os/fs/file.h"
 
 #include "base/banned.h"
 

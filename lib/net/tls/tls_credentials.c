@@ -23,7 +23,7 @@
 #include "net/tls/tls_binding.h"
 #include "net/tls/tls_certificates.h"
 #include "os/clock.h"
-#include "os/key_file.h"
+#include "os/fs/key_file.h"
 #include "os/log.h"
 
 #include "base/banned.h"

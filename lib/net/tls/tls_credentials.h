@@ -47,8 +47,8 @@ struct tls_credentials_config {
 	 */
 	const char *extra_crl;
 	/*
-	 * Files with pre-shared keys (see os/key_file.h). If there are any, the members above are
-	 * ignored. A client offers the first key, and a server accepts all of them.
+	 * Files with pre-shared keys (see os/fs/key_file.h). If there are any, the members above
+	 * are ignored. A client offers the first key, and a server accepts all of them.
 	 */
 	const char *const *key_files;
 	size_t key_file_count;

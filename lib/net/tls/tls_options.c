@@ -11,7 +11,7 @@
 
 #include "base/array.h"
 #include "base/mem.h"
-#include "os/directory.h"
+#include "os/fs/directory.h"
 
 #include "base/banned.h"
 

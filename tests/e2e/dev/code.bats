@@ -42,29 +42,29 @@ layers_tree()
 	refuses 'lib/net/udp.h:1: net may not include "client/store.h"' dev/check/check-layers
 }
 
-@test "layers: only its own tool may include an engine" {
+@test "layers: a tool includes no other tool, and lib/ includes none" {
 	layers_tree
-	mkdir -p lib/engine/paxosd bin/paxosd
-	touch lib/engine/paxosd/api.h
-	prepend bin/lincheck/load.h '#include "engine/paxosd/api.h"'
-	echo '#include "engine/paxosd/api.h"' >bin/paxosd/api.h
-	refuses 'bin/lincheck/load.h:1: bin/lincheck/load.h may not include "engine/paxosd/api.h"' \
-		dev/check/check-layers
-	run ! grep -F 'bin/paxosd' <<<"$output"
+	prepend bin/lincheck/verbs/load.h '#include "bin/paxosd/api/api.h"' \
+		'#include "../ckcheck/crew.h"' '#include "bin/lincheck/../paxosd/api/api.h"'
+	prepend lib/client/store.h '#include "bin/once/record/run.h"'
+	refuses 'load.h:1: lincheck may not include "bin/paxosd/api/api.h"' dev/check/check-layers
+	assert_output_has 'load.h:2: "../ckcheck/crew.h": .. is no layer'
+	assert_output_has 'load.h:3: lincheck may not include'
+	assert_output_has 'store.h:1: lib/ may not include "bin/once/record/run.h"'
 }
 
-@test "layers: a tool may not include another tool" {
+@test "layers: only main.c includes verbs/ from outside, and lies at the top of a tool" {
 	layers_tree
-	prepend bin/lincheck/load.h '#include "../ckcheck/crew.h"' '#include "ckcheck/crew.h"'
-	refuses 'bin/lincheck/load.h:1: "../ckcheck/crew.h": .. is no layer' dev/check/check-layers
-	refuses 'bin/lincheck/load.h:2: "ckcheck/crew.h": ckcheck is no layer' \
-		dev/check/check-layers
+	prepend bin/once/record/run.h '#include "bin/once/verbs/hint.h"'
+	echo '/* x */' >bin/once/extra.h
+	refuses 'run.h:1: only main.c and verbs/ may include' dev/check/check-layers
+	assert_output_has 'bin/once/extra.h:1: only main.c lies at the top'
 }
 
-@test "layers: an include without a slash must be in the same directory" {
+@test "layers: an include names its directory" {
 	layers_tree
-	prepend lib/codec/hex.h '#include "num.h"'
-	refuses 'lib/codec/hex.h:1: "num.h" is not in lib/codec/' dev/check/check-layers
+	prepend lib/base/span.h '#include "num.h"'
+	refuses 'lib/base/span.h:1: "num.h": write layer/module.h' dev/check/check-layers
 }
 
 @test "layers: a third-party header may be included only by its designated files" {
@@ -75,8 +75,8 @@ layers_tree()
 
 @test "layers: an unlisted library is refused" {
 	layers_tree
-	prepend bin/lincheck/load.h '#include <zmq.h>'
-	refuses 'bin/lincheck/load.h:1: <zmq.h> is neither' dev/check/check-layers
+	prepend bin/lincheck/verbs/load.h '#include <zmq.h>'
+	refuses 'bin/lincheck/verbs/load.h:1: <zmq.h> is neither' dev/check/check-layers
 }
 
 @test "layers: a file includes its own header first and base/banned.h last" {
@@ -105,26 +105,26 @@ layers_tree()
 @test "names: a public type or function of the library is defined only once" {
 	layers_tree
 	accepts dev/check/check-names
-	append bin/lincheck/load.c 'struct arena {' '};' 'static void span_find(void)' '{' '}'
-	refuses 'type arena is defined in bin/lincheck/load.c lib/base/arena.h' \
+	append bin/lincheck/verbs/load.c 'struct arena {' '};' 'static void span_find(void)' '{' '}'
+	refuses 'type arena is defined in bin/lincheck/verbs/load.c lib/base/arena.h' \
 		dev/check/check-names
-	refuses 'function span_find is defined in bin/lincheck/load.c' dev/check/check-names
+	refuses 'function span_find is defined in bin/lincheck/verbs/load.c' dev/check/check-names
 }
 
 # --- dev/check/check-paths
 
 @test "paths: no module may go around the rules for files" {
-	copy_tree lib/engine/ckcheck bin/ckcheck dev
+	copy_tree bin/ckcheck dev
 	accepts dev/check/check-paths
-	append lib/engine/ckcheck/repair/restore.c 'unlink(path);'
+	append bin/ckcheck/repair/restore.c 'unlink(path);'
 	refuses 'passes paths to the kernel' dev/check/check-paths
-	append lib/engine/ckcheck/repair/restore.c 'file_replace_open(&file, path, err);'
+	append bin/ckcheck/repair/restore.c 'file_replace_open(&file, path, err);'
 	refuses 'are replaced by path' dev/check/check-paths
-	append lib/engine/ckcheck/repair/restore.c 'subtree_remove(&subtree_anywhere, path);'
+	append bin/ckcheck/repair/restore.c 'subtree_remove(&subtree_anywhere, path);'
 	refuses 'with every link followed' dev/check/check-paths
-	append lib/engine/ckcheck/repair/restore.c 'f(st.st_uid, S_IWOTH, realpath(path, real));'
-	refuses 'not ok - only os/trust tests the owner' dev/check/check-paths
-	refuses 'not ok - only os/trust tests who can write' dev/check/check-paths
+	append bin/ckcheck/repair/restore.c 'f(st.st_uid, S_IWOTH, realpath(path, real));'
+	refuses 'not ok - only os/fs/trust tests the owner' dev/check/check-paths
+	refuses 'not ok - only os/fs/trust tests who can write' dev/check/check-paths
 	refuses 'not ok - no other module resolves links' dev/check/check-paths
 }
 
@@ -133,9 +133,9 @@ layers_tree()
 # Copy the sources and their objects, so that single files can be recompiled.
 pure_tree()
 {
-	copy_tree lib dev
+	copy_tree lib bin dev
 	mkdir -p build/release
-	cp -r "$HOLDFAST_BUILD/lib" build/release/lib
+	cp -r "$HOLDFAST_BUILD"/{lib,bin} build/release
 }
 
 # compile FILE.c: compile the file into the build directory.
@@ -160,7 +160,7 @@ compile()
 @test "pure: lib/core may not log, read files or read the environment" {
 	pure_tree
 	mkdir -p lib/core/detect build/release/lib/core/detect
-	printf '%s\n' '#include <stdlib.h>' '#include "os/file.h"' '#include "os/log.h"' \
+	printf '%s\n' '#include <stdlib.h>' '#include "os/fs/file.h"' '#include "os/log.h"' \
 		'char *f(void);' \
 		'char *f(void) { log_error("x"); return getenv("HOME"); }' >lib/core/detect/phi.c
 	gcc "${cc_flags[@]}" -w -c -o build/release/lib/core/detect/phi.o lib/core/detect/phi.c
@@ -194,12 +194,15 @@ compile()
 	accepts dev/check/check-pure build/release
 }
 
-@test "pure: lib/ may not have mutable static variables at file or function scope" {
+@test "pure: only verbs may have mutable static variables at file or function scope" {
 	pure_tree
 	append lib/base/num.c 'int num_next(void);' \
 		'static int counter;' \
 		'int num_next(void) { static int calls = 7; return ++counter + ++calls; }'
 	compile lib/base/num.c
+	append bin/once/record/gc.c 'int gc_count;'
+	compile bin/once/record/gc.c
+	refuses 'gc.c: the variable gc_count can change' dev/check/check-pure build/release
 	refuses 'num.c: the variable counter can change (.bss)' dev/check/check-pure build/release
 	refuses 'lib/base/num.c: the variable calls can change (.data)' \
 		dev/check/check-pure build/release
@@ -232,11 +235,11 @@ compile()
 @test "headers: a missing or misnamed include guard is reported" {
 	copy_tree lib bin dev
 	printf '%s\n' '/* x */' '#include <stddef.h>' >lib/base/bare.h
-	sed -i 's/LINCHECK_LOAD_H/LOAD_H/' bin/lincheck/load.h
+	sed -i 's/LINCHECK_VERBS_LOAD_H/LOAD_H/' bin/lincheck/verbs/load.h
 	refuses 'lib/base/bare.h: the guard is missing, not BASE_BARE_H' \
 		dev/check/check-headers gcc "${cc_flags[@]}" -- lib/base/bare.h
-	refuses 'bin/lincheck/load.h: the guard is LOAD_H, not LINCHECK_LOAD_H' \
-		dev/check/check-headers gcc "${cc_flags[@]}" -- bin/lincheck/load.h
+	refuses 'bin/lincheck/verbs/load.h: the guard is LOAD_H, not LINCHECK_VERBS_LOAD_H' \
+		dev/check/check-headers gcc "${cc_flags[@]}" -- bin/lincheck/verbs/load.h
 }
 
 # --- base/banned.h
@@ -244,13 +247,13 @@ compile()
 @test "banned calls do not compile, in lib and bin" {
 	copy_tree lib bin
 	append lib/base/num.c 'void num_bad(char *to); void num_bad(char *to) { strcpy(to, "x"); }'
-	append bin/hashring/filter/map.c 'void bad(void); void bad(void) { free(malloc(1)); }'
+	append bin/hashring/verbs/filter/map.c 'void bad(void); void bad(void) { free(malloc(1)); }'
 	run gcc "${cc_flags[@]}" -fsyntax-only lib/base/num.c
 	assert_status 1
 	[[ $output == *'lib/base/num.c'*'poisoned "strcpy"'* ]]
-	run gcc "${cc_flags[@]}" -fsyntax-only bin/hashring/filter/map.c
+	run gcc "${cc_flags[@]}" -fsyntax-only bin/hashring/verbs/filter/map.c
 	assert_status 1
-	[[ $output == *'bin/hashring/filter/map.c'*'poisoned "malloc"'* ]]
+	[[ $output == *'bin/hashring/verbs/filter/map.c'*'poisoned "malloc"'* ]]
 }
 
 # --- cli/opt.h

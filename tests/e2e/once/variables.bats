@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# A key is bound to the variables that its command line names; see lib/engine/once/call.c.
+# A key is bound to the variables that its command line names; see bin/once/call/call.c.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the same shell
 # shellcheck disable=SC2016 # the variables of commands are expanded by their own shell
 

@@ -54,7 +54,7 @@ compare()
 	local server route tables=("$HOLDFAST_SOURCE"/tests/e2e/paxosd/*.table)
 
 	sed -n 's,^	{ "\(/[a-z/-]*\)"\, ".*,\1,p' \
-		"$HOLDFAST_SOURCE/lib/engine/paxosd/api.c" >routes
+		"$HOLDFAST_SOURCE/bin/paxosd/api/api.c" >routes
 	assert_compare "$(wc -l <routes)" -gt 40
 	sed -i 's,^/watch$,WATCH,; s,^/,/v3/,' routes
 	printf '%s\n' /version /health /metrics >>routes

@@ -237,7 +237,7 @@ need_rows()
 	cd "$HOLDFAST_SOURCE"
 	rpc --help | sed -n '/^Options:/q; s/^  \([a-z][a-z-]*\).*/\1/p' | grep -vx serve |
 		need_rows '^[0-9].* verb NAME( |$)' call
-	sed -n '/^static bool call_builtin/,/^}/p' bin/rpc/serve*.c |
+	sed -n '/^static bool call_builtin/,/^}/p' bin/rpc/verbs/serve*.c |
 		sed -n 's/.*SPAN_LITERAL("\([^"]*\)").*/\1/p' |
 		need_rows '^[0-9].* rpc\.NAME$' drain
 	sed -n '/^enum call_\(type\|job_action\) {/,/^}/p' lib/codec/protocol/call.h |
@@ -245,7 +245,7 @@ need_rows()
 		need_rows '#.* NAME( |$)' CALL_JOB_CANCEL
 	# Every path that a file with an HTTP handler mentions is tried on all three listeners.
 	for listener in main metrics hook; do
-		grep -rl 'struct http_request' bin/rpc lib/engine/rpc lib/daemon/metrics_* |
+		grep -rl 'struct http_request' bin/rpc lib/daemon/metrics_* |
 			xargs grep -ho '"/[a-z][a-z0-9/_.-]*"' | tr -d '"' |
 			need_rows "^[0-9].* http $listener [A-Z]+ NAME" /hooks/
 	done

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks the invariant of lib/engine/once/call.c with random calls of `once KEY`.
+"""Checks the invariant of bin/once/call/call.c with random calls of `once KEY`.
 
     variables_model.py SEED CASES
 

@@ -9,7 +9,7 @@
 
 #include "base/array.h"
 #include "codec/wire_buf.h"
-#include "core/kv/bump_revision.h"
+#include "core/kv/snapshot/bump_revision.h"
 #include "core/kv/lease.h"
 #include "sim/consensus/sim.h"
 

@@ -10,7 +10,7 @@
 
 #include <stdint.h>
 
-#include "core/kv/reply.h"
+#include "core/kv/request/reply.h"
 #include "sim/consensus/client.h"
 #include "sim/consensus/model.h"
 

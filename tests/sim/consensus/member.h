@@ -12,7 +12,7 @@
 #include "base/buf.h"
 #include "core/consensus/core.h"
 #include "core/kv/kv.h"
-#include "core/kv/snapshot.h"
+#include "core/kv/snapshot/snapshot.h"
 
 struct sim;
 struct sim_event;

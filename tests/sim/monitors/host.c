@@ -1,14 +1,14 @@
 /*
- * Assembles a monitor from the real engine, in the order of bin/hbmon/watch.c and
- * lib/engine/hbmon/heartbeat/input.c. It has no sockets: this file carries the heartbeats, the
+ * Assembles a monitor from the real engine, in the order of bin/hbmon/verbs/watch.c and
+ * bin/hbmon/heartbeat/input.c. It has no sockets: this file carries the heartbeats, the
  * messages between monitors, and the alerts.
  */
 #include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
-#include "engine/hbmon/heartbeat/expiry.h"
-#include "engine/hbmon/notify/receiver.h"
+#include "bin/hbmon/heartbeat/expiry.h"
+#include "bin/hbmon/notify/receiver.h"
 
 #include "sim/monitors/world.h"
 #include "unit/sections.h"

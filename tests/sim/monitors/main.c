@@ -25,8 +25,8 @@
 #include "base/array.h"
 #include "base/num.h"
 #include "base/splitmix.h"
-#include "os/directory.h"
-#include "os/file.h"
+#include "os/fs/directory.h"
+#include "os/fs/file.h"
 #include "os/log.h"
 
 #include "sim/monitors/world.h"

@@ -5,13 +5,13 @@
 #ifndef SIM_MONITORS_WORLD_H
 #define SIM_MONITORS_WORLD_H
 
-#include "engine/hbmon/heartbeat/crash_hold.h"
-#include "engine/hbmon/heartbeat/sender_sync.h"
-#include "engine/hbmon/job/job_tracker.h"
-#include "engine/hbmon/journal/journal.h"
-#include "engine/hbmon/notify/notification.h"
-#include "engine/hbmon/probe/probe_table.h"
-#include "engine/hbmon/status/operator_request.h"
+#include "bin/hbmon/heartbeat/crash_hold.h"
+#include "bin/hbmon/heartbeat/sender_sync.h"
+#include "bin/hbmon/job/job_tracker.h"
+#include "bin/hbmon/journal/journal.h"
+#include "bin/hbmon/notify/notification.h"
+#include "bin/hbmon/probe/probe_table.h"
+#include "bin/hbmon/status/operator_request.h"
 
 #define SECOND_MS UINT64_C(1000)
 #define MINUTE_MS (60 * SECOND_MS)

@@ -1,5 +1,5 @@
 /*
- * The records, with the conditions that lib/engine/once puts on their writes.
+ * The records, with the conditions that bin/once puts on their writes.
  *
  * A call that was taken over can write only the result of an attempt, and only while that step is
  * unchanged. Other calls read the steps when they begin, so it suffices to deliver such a result

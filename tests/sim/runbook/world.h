@@ -1,5 +1,5 @@
 /*
- * A model of everything around core/runbook, which it drives as lib/engine/once does.
+ * A model of everything around core/runbook, which it drives as bin/once does.
  *
  *	script.c	the scripts
  *	search.c	tries every choice of the modules below, or random ones

@@ -5,8 +5,8 @@
 #define STORES_MODEL_DESCRIBE_H
 
 #include "base/buf.h"
-#include "core/kv/program.h"
-#include "core/kv/reply.h"
+#include "core/kv/request/program.h"
+#include "core/kv/request/reply.h"
 #include "core/kv/watch.h"
 
 /* Each function appends lines that are TAP comments. */

@@ -7,7 +7,7 @@
 
 #include <stdint.h>
 
-#include "core/kv/program.h"
+#include "core/kv/request/program.h"
 
 enum {
 	LEASES = 4,

@@ -13,9 +13,9 @@
 #include "base/num.h"
 #include "client/open/store_open.h"
 #include "codec/wire_buf.h"
-#include "core/kv/bump_revision.h"
+#include "core/kv/snapshot/bump_revision.h"
 #include "core/kv/kv.h"
-#include "core/kv/limit.h"
+#include "core/kv/request/limit.h"
 #include "stores/model/describe.h"
 #include "stores/model/generate.h"
 

@@ -4,7 +4,7 @@
  */
 #include "client/pages.h"
 
-#include "core/kv/limit.h"
+#include "core/kv/request/limit.h"
 #include "unit/open_store.h"
 #include "unit/unit.h"
 

@@ -14,7 +14,7 @@
 #include "net/loop.h"
 #include "os/clock.h"
 #include "process/child_loop.h"
-#include "process/recorded_run.h"
+#include "process/relay/recorded_run.h"
 
 enum {
 	MARK = 9 /* descriptor of the inherited pipe */

@@ -5,7 +5,7 @@
 #include "replica/node.h"
 
 #include "base/num.h"
-#include "core/kv/limit.h"
+#include "core/kv/request/limit.h"
 #include "unit/unit.h"
 
 #include "unit/fake_clock.h"

@@ -5,8 +5,8 @@
  * The snapshot contains the revision, the compacted revision, the history, the leases, the users
  * and the roles. The owners of leases have no equivalent in etcd and are left out.
  *
- * An export counts as the store's one open snapshot (core/kv/snapshot.h). It needs 24 bytes of
- * memory for each version, and a copy of the leases, users and roles.
+ * An export counts as the store's one open snapshot (core/kv/snapshot/snapshot.h). It needs 24
+ * bytes of memory for each version, and a copy of the leases, users and roles.
  */
 #ifndef CORE_KV_ETCD_EXPORT_H
 #define CORE_KV_ETCD_EXPORT_H

@@ -11,8 +11,8 @@
 #include "base/buf.h"
 #include "codec/wire_buf.h"
 #include "core/kv/kv.h"
-#include "core/kv/limit.h"
-#include "core/kv/snapshot.h"
+#include "core/kv/request/limit.h"
+#include "core/kv/snapshot/snapshot.h"
 #include "core/kv/state.h"
 
 #include "fuzz/fuzz.h"

@@ -3,7 +3,7 @@
  * to a snapshot that survives another import and export unchanged. A failure must have an error
  * message.
  */
-#include "core/kv/bump_revision.h"
+#include "core/kv/snapshot/bump_revision.h"
 #include "core/kv/etcd/export.h"
 #include "core/kv/etcd/import.h"
 

@@ -4,7 +4,7 @@
  */
 #include "codec/wire_buf.h"
 #include "core/txn/request.h"
-#include "engine/tpc-coord/participant/report_queue.h"
+#include "bin/tpc-coord/participant/report_queue.h"
 
 #include "fuzz/fuzz.h"
 

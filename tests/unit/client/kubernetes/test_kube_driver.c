@@ -9,7 +9,7 @@
 #include "client/database/database_store.h"
 #include "client/recipes/lock_attempt.h"
 #include "os/clock.h"
-#include "os/file.h"
+#include "os/fs/file.h"
 
 #include "unit/fake_clock.h"
 #include "unit/unit.h"

@@ -7,8 +7,8 @@
  */
 #include "base/mem.h"
 #include "client/recipes/lock_attempt.h"
-#include "engine/dlock/detached.h"
-#include "engine/dlock/lock_break.h"
+#include "bin/dlock/lock/detached.h"
+#include "bin/dlock/lock/lock_break.h"
 
 #include "unit/client/recipes/late_store.h"
 #include "unit/fake_clock.h"

@@ -7,7 +7,7 @@
 #include <sys/socket.h>
 
 #include "codec/hex.h"
-#include "engine/rpc/call_link.h"
+#include "bin/rpc/link/call_link.h"
 #include "unit/unit.h"
 
 static void assert_bytes(const struct buf *b, const char *expected)

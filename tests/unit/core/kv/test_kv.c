@@ -3,7 +3,7 @@
  */
 #include "core/kv/kv.h"
 
-#include "core/kv/limit.h"
+#include "core/kv/request/limit.h"
 #include "unit/unit.h"
 
 #include "unit/kvs.h"

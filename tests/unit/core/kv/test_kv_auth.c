@@ -4,8 +4,8 @@
 #include "core/kv/auth.h"
 
 #include "codec/wire_buf.h"
-#include "core/kv/limit.h"
-#include "core/kv/snapshot.h"
+#include "core/kv/request/limit.h"
+#include "core/kv/snapshot/snapshot.h"
 
 #include "unit/unit.h"
 

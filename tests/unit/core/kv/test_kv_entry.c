@@ -8,9 +8,9 @@
 #include "base/limit.h"
 #include "codec/hex.h"
 #include "codec/wire_buf.h"
-#include "os/file.h"
+#include "os/fs/file.h"
 
-#include "core/kv/limit.h"
+#include "core/kv/request/limit.h"
 #include "unit/unit.h"
 
 enum {

@@ -9,7 +9,7 @@
 #include "codec/bolt/bolt_write.h"
 #include "codec/protocol/flat_message.h"
 #include "core/kv/etcd/import.h"
-#include "core/kv/limit.h"
+#include "core/kv/request/limit.h"
 
 #include "unit/unit.h"
 

@@ -3,7 +3,7 @@
  */
 #include "core/kv/lease.h"
 
-#include "core/kv/limit.h"
+#include "core/kv/request/limit.h"
 #include "core/kv/watch.h"
 
 #include "unit/unit.h"

@@ -6,7 +6,7 @@
 #include "core/kv/state.h"
 #include "unit/unit.h"
 
-#include "core/kv/snapshot.h"
+#include "core/kv/snapshot/snapshot.h"
 #include "unit/kvs.h"
 
 static const struct kv_range prefix = { .keys = { { "k", 1 }, { "l", 1 } } };

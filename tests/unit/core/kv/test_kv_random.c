@@ -5,12 +5,12 @@
  */
 #include "core/kv/kv.h"
 
-#include "core/kv/bump_revision.h"
+#include "core/kv/snapshot/bump_revision.h"
 #include "core/kv/compact.h"
 #include "core/kv/etcd/export.h"
 #include "core/kv/etcd/import.h"
-#include "core/kv/limit.h"
-#include "core/kv/snapshot.h"
+#include "core/kv/request/limit.h"
+#include "core/kv/snapshot/snapshot.h"
 #include "core/kv/state.h"
 #include "core/kv/watch.h"
 

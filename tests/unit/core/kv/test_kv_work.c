@@ -2,8 +2,8 @@
  * Tests for the work limit of a request. All members reject the same requests, with no effect.
  */
 #include "core/kv/kv.h"
-#include "core/kv/limit.h"
-#include "core/kv/snapshot.h"
+#include "core/kv/request/limit.h"
+#include "core/kv/snapshot/snapshot.h"
 
 #include "unit/unit.h"
 

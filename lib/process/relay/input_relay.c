@@ -1,0 +1,264 @@
+/*
+ * Relays standard input to a command through a pipe, so that a retry can get the same input.
+ *
+ * The relay copies the next piece of input into the pipe without consuming it, with tee(2) or
+ * MSG_PEEK. Only after the command has read the copy does the relay consume those bytes and save
+ * them. A retry gets the saved bytes first.
+ *
+ * The pipe has a capacity of one page, so it becomes writable exactly when the command has read the
+ * whole piece.
+ */
+#include "process/relay/input_relay.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	KEPT_BYTES = 1 << 20
+};
+
+static bool is_stream_socket(int fd)
+{
+	int type;
+	socklen_t size = sizeof(type);
+
+	return getsockopt(fd, SOL_SOCKET, SO_TYPE, &type, &size) == 0 && type == SOCK_STREAM;
+}
+
+static bool has_data(int fd)
+{
+	int size;
+
+	return ioctl(fd, FIONREAD, &size) == 0 && size > 0;
+}
+
+static int shrink_pipe(const struct input_relay *r)
+{
+	return fcntl(r->write_fd, F_SETPIPE_SZ, PIPE_BUF) < 0 ? -errno : 0;
+}
+
+static void end_input(struct input_relay *r, int error)
+{
+	fd_release(r->write_fd);
+	r->write_fd = -1;
+	if (r->error == 0)
+		r->error = error;
+}
+
+/* Return whether the next piece comes from a file or from memory, rather than from a stream. */
+static bool is_piece_stored(const struct input_relay *r)
+{
+	return r->kind == INPUT_RELAY_FILE || r->position < (int64_t)r->kept.size;
+}
+
+/* Copy the next piece into the empty pipe. Return its size, 0 at the end, or a negative errno. */
+static int64_t copy_piece(const struct input_relay *r)
+{
+	char piece[PIPE_BUF];
+	const char *data = piece;
+	int64_t n;
+
+	if (r->kind == INPUT_RELAY_FILE) {
+		n = fd_read_at(STDIN_FILENO, piece, PIPE_BUF, (uint64_t)(r->start + r->position));
+	} else if (is_piece_stored(r)) { /* replay what an earlier attempt has read */
+		data = r->kept.data + r->position;
+		n = (int64_t)num_min(PIPE_BUF, r->kept.size - (size_t)r->position);
+	} else if (r->kind == INPUT_RELAY_SOCKET) {
+		n = recv(STDIN_FILENO, piece, PIPE_BUF, MSG_PEEK | MSG_DONTWAIT);
+		if (n < 0)
+			return -errno;
+	} else {
+		/* Standard input is a pipe, and tee(2) writes the copy itself. */
+		n = tee(STDIN_FILENO, r->write_fd, PIPE_BUF, SPLICE_F_NONBLOCK);
+		return n < 0 ? -errno : n;
+	}
+	return n > 0 ? fd_write_some(r->write_fd, span_of(data, (size_t)n)) : n;
+}
+
+/* Move bytes from the stream into memory. Do not wait if another process has taken them. */
+static void keep(struct input_relay *r, size_t size)
+{
+	char piece[PIPE_BUF];
+
+	if (!has_data(STDIN_FILENO) || fd_read(STDIN_FILENO, piece, size) != (int64_t)size)
+		end_input(r, -EIO);
+	else if (r->is_lost || size > buf_left(&r->kept))
+		r->is_lost = true;
+	else
+		buf_add(&r->kept, span_of(piece, size));
+}
+
+/* Record that the command has read this much of the offered piece. */
+static void consume(struct input_relay *r, size_t size)
+{
+	if (size > 0 && !is_piece_stored(r))
+		keep(r, size);
+	r->offered_size = 0;
+	r->position += (int64_t)size;
+}
+
+static bool has_moved(const struct input_relay *r)
+{
+	return lseek(STDIN_FILENO, 0, SEEK_CUR) != r->start;
+}
+
+void input_relay_init(struct input_relay *r)
+{
+	struct stat st;
+
+	*r = (struct input_relay){ .kept = BUF_INIT(KEPT_BYTES),
+				   .start = lseek(STDIN_FILENO, 0, SEEK_CUR) };
+	if (fd_stat(STDIN_FILENO, &st) < 0)
+		return;
+	if (S_ISFIFO(st.st_mode))
+		r->kind = INPUT_RELAY_PIPE;
+	else if (is_stream_socket(STDIN_FILENO))
+		r->kind = INPUT_RELAY_SOCKET;
+	else if ((S_ISREG(st.st_mode) || S_ISBLK(st.st_mode)) && r->start >= 0)
+		r->kind = INPUT_RELAY_FILE;
+}
+
+void input_relay_release(struct input_relay *r)
+{
+	if (r->kind == INPUT_RELAY_FILE && r->position > 0 && !has_moved(r))
+		(void)lseek(STDIN_FILENO, r->position, SEEK_CUR); /* the file is seekable */
+	buf_release(&r->kept);
+}
+
+/* Return a read-only copy of a small input file, in memory, or -1. */
+static int copy_file(void)
+{
+	char *data = mem_alloc(KEPT_BYTES + 1);
+	int64_t size = fd_read_at(STDIN_FILENO, data, KEPT_BYTES + 1, 0);
+	int fd = -1;
+
+	if (size >= 0 && size <= KEPT_BYTES)
+		fd = memfd_create("input", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+	if (fd >= 0 && (fd_write_at(fd, span_of(data, (size_t)size), 0) < 0 ||
+			fcntl(fd, F_ADD_SEALS, F_SEAL_WRITE | F_SEAL_GROW | F_SEAL_SHRINK) < 0)) {
+		fd_release(fd);
+		fd = -1;
+	}
+	mem_free(data);
+	return fd;
+}
+
+int input_relay_open(struct input_relay *r)
+{
+	int ends[2];
+
+	r->write_fd = -1;
+	r->position = 0;
+	r->error = 0;
+	if (r->kind == INPUT_RELAY_NONE)
+		return 0;
+	if (r->kind == INPUT_RELAY_FILE) {
+		int flags = fcntl(STDIN_FILENO, F_GETFL) & (O_ACCMODE | O_APPEND);
+		int fd = fd_open("/proc/self/fd/0", flags, 0);
+
+		/*
+		 * This user may not be allowed to open the file again, as after sudo -u. Try a copy
+		 * in memory then. The pipe below is the last resort, because a `once step` with
+		 * --retries inside the command refuses a pipe as its input.
+		 */
+		if (fd < 0)
+			fd = copy_file();
+		if (fd >= 0) {
+			r->child_fd = fd;
+			return lseek(fd, r->start, SEEK_SET) < 0 ? -errno : 0;
+		}
+	}
+	if (pipe2(ends, O_CLOEXEC) < 0)
+		return -errno;
+	r->child_fd = ends[0];
+	r->write_fd = ends[1];
+	return shrink_pipe(r); /* to the size of one piece */
+}
+
+struct pollfd input_relay_event(const struct input_relay *r)
+{
+	/* Wait for standard input only if the command needs a new piece from the stream. */
+	if (r->write_fd < 0 || r->offered_size > 0 || is_piece_stored(r))
+		return (struct pollfd){ .fd = r->write_fd, .events = POLLOUT };
+	return (struct pollfd){ .fd = STDIN_FILENO, .events = POLLIN };
+}
+
+void input_relay_advance(struct input_relay *r)
+{
+	int64_t n;
+
+	if (has_data(r->child_fd)) { /* the command has enlarged the pipe */
+		(void)shrink_pipe(r); /* a failure only costs processor time */
+		return;
+	}
+	consume(r, r->offered_size);
+	n = r->write_fd < 0 ? 0 : copy_piece(r);
+	if (n > 0)
+		r->offered_size = (size_t)n;
+	else if (n != -EAGAIN && n != -EINTR)
+		end_input(r, (int)n);
+}
+
+bool input_relay_is_message_socket(void)
+{
+	struct stat st;
+
+	return fd_stat(STDIN_FILENO, &st) == 0 && S_ISSOCK(st.st_mode) &&
+	       !is_stream_socket(STDIN_FILENO);
+}
+
+bool input_relay_has_read(const struct input_relay *r)
+{
+	return r->position != 0;
+}
+
+bool input_relay_has_read_stream(const struct input_relay *r)
+{
+	return r->kept.size > 0;
+}
+
+/* Withdraw the rest of the piece, so that a background process cannot read it too. */
+static void withdraw_piece(struct input_relay *r)
+{
+	char piece[PIPE_BUF];
+	int64_t unread = 0;
+
+	end_input(r, 0);
+	if (has_data(r->child_fd))
+		unread = fd_read(r->child_fd, piece, r->offered_size);
+	consume(r, r->offered_size - (unread > 0 ? (size_t)unread : 0));
+}
+
+int input_relay_close(struct input_relay *r)
+{
+	int64_t offset;
+
+	if (r->child_fd == STDIN_FILENO) {
+		/*
+		 * Nothing was relayed. If a device's offset has moved, input was lost for a retry.
+		 */
+		r->is_lost = r->is_lost || has_moved(r);
+		return 0;
+	}
+	/* Find out how much the command has read: a file has an offset, but a pipe has none. */
+	offset = lseek(r->child_fd, 0, SEEK_CUR);
+	if (offset >= 0)
+		r->position = offset - r->start;
+	else
+		withdraw_piece(r);
+	fd_release(r->child_fd);
+	r->child_fd = STDIN_FILENO;
+	/* A broken connection does not concern a command that has ignored its input. */
+	return r->kind == INPUT_RELAY_SOCKET && r->position == 0 ? 0 : r->error;
+}
