@@ -206,10 +206,10 @@ with_manuals()
 
 @test "build: uses the packager's archiver and level of fortification" {
 	run -0 make -n -C "$HOLDFAST_SOURCE" B="$PWD/objects" BIN="$PWD/tools" TOOLS=hashring \
-		AR=gcc-ar CPPFLAGS=-D_FORTIFY_SOURCE=3
+		AR=gcc-ar CPPFLAGS=-D_FORTIFY_SOURCE=2
 	assert_output_has '&& gcc-ar rcs'
-	assert_output_has -D_FORTIFY_SOURCE=3
-	[[ $output != *-D_FORTIFY_SOURCE=2* ]]
+	assert_output_has -D_FORTIFY_SOURCE=2
+	[[ $output != *-D_FORTIFY_SOURCE=3* ]]
 }
 
 @test "version: the changelogs start with the version of the tools" {
