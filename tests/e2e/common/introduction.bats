@@ -31,27 +31,49 @@ run_attacked()
 	assert_output_is "$(doc_block README 'FETCHED')"
 }
 
-@test "README: the one-line jobs do what their comments say" {
+# readme_line TEXT: print the example that contains TEXT, without its comment.
+readme_line()
+{
+	doc_block README 'git fetch' | grep -F -- "$1" | sed 's/  *# .*//' | grep .
+}
+
+# bats test_tags=slow,ci
+@test "README: the first session prints what the page shows" {
+	TMPDIR=$PWD "$HOLDFAST_SOURCE/dev/test/run-guide" "$HOLDFAST_SOURCE/README.md"
+}
+
+# shellcheck disable=SC2016 # a text of the page
+@test "README: the lines that wait and report are those that the guides' tests run" {
+	assert_equal "$(readme_line REDIS_URL)" "$(doc_block wait-and-retry '"$REDIS_URL"')"
+	assert_equal "$(readme_line --pid)" "$(doc_block wait-and-retry './server & hbmon')"
+	assert_equal "$(readme_line 'hbmon run')" "$(doc_block watch '-- ./backup')"
+}
+
+@test "README: a download is kept only if it is intact" {
 	mkdir www
-	echo intact | tee www/health >www/file
+	echo intact >www/file
 	echo rotten >www/other
-	for name in test report send-invoice import alert; do
-		printf '#!/bin/sh\necho %s >>ran\n' $name >$name
-		chmod +x $name
-	done
 	port=$(free_port)
 	python3 -m http.server -b 127.0.0.1 -d www "$port" &>log 3>&- &
-	doc_block README 'once invoice-42' | sed "s|localhost:8080|127.0.0.1:$port|" >lines
-	sed -i "s|=local: |=local:$PWD/store |" lines # root's default store is outside the test
-	sed -i '/git fetch/d' lines # hbmon/wait-guide.bats runs this line
-	printf '%s\n' a b >items
+	hbmon wait --wait 5m "127.0.0.1:$port"
+	line=$(readme_line 'ckcheck fetch')
 	read -r sum _ < <(sha256sum www/file)
-	for _ in 1 2 3 4; do SHA256=$sum URL=http://127.0.0.1:$port/file bash -e lines; done
-	assert_equal "$(sort ran | uniq -c | xargs)" \
-		'3 alert 2 import 4 report 1 send-invoice 4 test'
+	SHA256=$sum URL=http://127.0.0.1:$port/file sh -c "$line"
 	assert_file_is file intact
-	SHA256=$sum URL=http://127.0.0.1:$port/other run -1 bash -e lines
+	SHA256=$sum URL=http://127.0.0.1:$port/other run -1 sh -c "$line"
 	[ ! -e other ]
+}
+
+@test "README: the jobs with a local store do what their comments say" {
+	for name in report send-invoice ocr alert; do
+		printf '#!/bin/sh\necho %s "$@" >>ran\n' $name | install /dev/stdin $name
+	done
+	# root's private store is outside the test
+	doc_block README 'once invoice-42' | sed "s|=local: |=local:$PWD/store |" >lines
+	printf '%s\n' a.png b.png >files
+	for _ in 1 2 3 4; do bash lines || assert_equal $? 1; done
+	assert_equal "$(sort ran | uniq -c | xargs)" \
+		'3 alert 1 ocr a.png a.txt 1 ocr b.png b.txt 4 report 1 send-invoice'
 }
 
 @test "examples: heal.sh is the tutorial's script, and has at most ten lines of code" {

@@ -74,7 +74,6 @@ follow()
 
 	needs_program git
 	line=$(doc_block wait-and-retry '5 -- git fetch')
-	doc_block README 'git fetch' | grep -F "$line "
 	git init -q -b main away
 	git -C away -c user.name=a -c user.email=a@example.com commit -q --allow-empty -m first
 	git init -q .
@@ -87,12 +86,12 @@ follow()
 	git rev-parse --verify origin/main
 }
 
-# bats test_tags=ci
-@test "wait guide: retries a fetch while the server is down, but not for a wrong repository" {
-	local line port waiter
+# retries_only_outage LINE MESSAGE: check a line that fetches. The server starts after MESSAGE.
+retries_only_outage()
+{
+	local line=$1 port waiter
 
 	needs_program git
-	line=$(doc_block wait-and-retry '--retry-if-output' | sed 's/ 30 / 1000 /; s/ 5s/ 200ms/g')
 	port=$(free_port)
 	git init -q -b main www
 	git -C www -c user.name=a -c user.email=a@example.com commit -q --allow-empty -m first
@@ -102,7 +101,7 @@ follow()
 	export no_proxy=127.0.0.1 LC_ALL=C
 	sh -c "$line" </dev/null 2>log 3>&- &
 	waiter=$!
-	wait_until 60 grep -q 'retry 2 of 1000 in 200ms' log
+	wait_until 60 grep -q "$2" log
 	python3 -m http.server -b 127.0.0.1 -d www "$port" &>server.log 3>&- &
 	server=$!
 	wait "$waiter"
@@ -110,6 +109,18 @@ follow()
 	git remote set-url origin "http://127.0.0.1:$port/missing"
 	run -128 sh -c "$line" </dev/null
 	[[ $output != *retry* ]]
+}
+
+# bats test_tags=ci
+@test "wait guide: retries a fetch while the server is down, but not for a wrong repository" {
+	line=$(doc_block wait-and-retry '--retry-if-output' | sed 's/ 30 / 1000 /; s/ 5s/ 200ms/g')
+	retries_only_outage "$line" 'retry 2 of 1000 in 200ms'
+}
+
+# bats test_tags=ci
+@test "wait guide: the README's line retries only that error too" {
+	line=$(doc_block README 'git fetch' | grep 'git fetch' | sed 's/ 5 / 1000 /')
+	retries_only_outage "$line" 'retry 1 of 1000'
 }
 
 # bats test_tags=ci
