@@ -1,5 +1,5 @@
 /*
- * Defines the events with which the engine of `once` reports the progress of a script, for example
+ * Defines the events with which `once` reports the progress of a script, for example
  * that a step has started, has ended or was skipped. bin/once turns these events into messages.
  */
 #ifndef ONCE_RUNBOOK_PROGRESS_H

@@ -342,7 +342,7 @@ static void show_stop(struct display *d, const struct run_progress *p)
 		       d->has_hint ? "" : hint_for_call(d->call, NULL));
 }
 
-/* Turn an event of the engine into messages. This is the call's observer. */
+/* Turn an event of the run into messages. This is the call's observer. */
 static void on_progress(void *arg, const struct run_progress *p)
 {
 	struct display *d = arg;

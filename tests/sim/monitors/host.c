@@ -1,5 +1,5 @@
 /*
- * Assembles a monitor from the real engine, in the order of bin/hbmon/verbs/watch.c and
+ * Assembles a monitor from the real parts, in the order of bin/hbmon/verbs/watch.c and
  * bin/hbmon/heartbeat/input.c. It has no sockets: this file carries the heartbeats, the
  * messages between monitors, and the alerts.
  */

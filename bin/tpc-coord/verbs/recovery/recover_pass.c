@@ -1,6 +1,6 @@
 /*
  * Runs one round of recovery for `tpc-coord recover`, and prints and counts the transactions that
- * the round has handled. The recovery itself is in the engine's resolve_in_doubt.c.
+ * the round has handled. The recovery itself is in recovery/resolve_in_doubt.c.
  */
 #include "bin/tpc-coord/verbs/recovery/recover_pass.h"
 
