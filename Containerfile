@@ -3,11 +3,19 @@
 
 # Any image of Debian 13.
 ARG BASE=docker.io/library/debian:13-slim
+# Any image with micromamba, which downloads GCC 16.
+ARG MICROMAMBA=docker.io/mambaorg/micromamba:2
+
+FROM $MICROMAMBA AS compiler
+USER root
+COPY dev/deps/fetch-gcc /
+RUN /fetch-gcc "/build/$(uname -m)/gcc"
 
 FROM $BASE AS build
 WORKDIR /src
 COPY dev/release/build-static dev/release/
 RUN dev/release/build-static libraries "$(uname -m)"
+COPY --from=compiler /build/ /build/
 COPY . .
 RUN dev/release/build-static tools "$(uname -m)" && mv "/build/$(uname -m)/result" /result
 
