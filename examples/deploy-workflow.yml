@@ -20,7 +20,8 @@ jobs:
     env:
       HOLDFAST_STORE: ${{ secrets.HOLDFAST_STORE }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
+      - uses: mamba-org/setup-micromamba@v3 # for `make compiler`, which downloads GCC 16
       - name: Build dlock and once
         env:
           HOLDFAST_URL: ${{ vars.HOLDFAST_URL }}
@@ -30,6 +31,7 @@ jobs:
           git init --quiet
           git fetch --quiet --depth 1 "${HOLDFAST_URL:?}" "${HOLDFAST_REVISION:?}"
           git checkout --quiet FETCH_HEAD
+          make compiler
           make TOOLS='dlock once' quickstart
           echo "$PWD/build/bin" >>"$GITHUB_PATH"
       - name: Deploy to staging
