@@ -9,7 +9,7 @@
 #include "base/buf.h"
 
 /* The source text. */
-extern const char *const status_script;
+extern const char status_script[];
 
 /* Append the script element and the icons that it needs. This must follow the main element. */
 void status_script_add(struct buf *out);

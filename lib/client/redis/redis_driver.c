@@ -38,7 +38,10 @@ enum {
 	FLAG_MUST_EXIST = 2
 };
 
-extern const char redis_store_lua[]; /* generated from store.lua */
+static const char redis_store_lua[] = {
+#embed "store.lua"
+	, 0
+};
 
 struct redis_driver {
 	struct database_driver base;

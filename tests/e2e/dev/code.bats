@@ -563,6 +563,28 @@ lines()
 	done
 }
 
+@test "lint-new: checks the JavaScript and CSS of a tool" {
+	local file
+
+	PATH=$PATH:$HOLDFAST_SOURCE/build/biome/bin # make lint-new has left it there
+	needs_program git biome
+	copy_tree dev/check/{lint-new,cached} .clang-tidy .gitignore biome.json
+	git init -q
+	git add .
+	git -c user.name=test -c user.email=test@example.com commit -qm old
+	LINT_BASE=$(git rev-parse HEAD)
+	export LINT_BASE
+	mkdir bin
+	echo "document.title = 'a';" >bin/page.js
+	printf 'p {\n\tcolor: red;\n}\n' >bin/page.css
+	accepts dev/check/lint-new
+	sed -i 's/document/docment/; s/color/colr/' bin/page.*
+	refuses biome dev/check/lint-new
+	for file in bin/page.*; do
+		assert_output_has "$file:"
+	done
+}
+
 @test "lint: a Python program may not exit normally with daemon threads" {
 	copy_tree dev/check/lint tests/lib/background.py
 	printf 'Thread(target=f, daemon=%s).start()\n' True >tests/explicit.bats

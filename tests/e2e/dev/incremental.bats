@@ -34,6 +34,14 @@ visits()
 	visits b
 }
 
+@test "a source is checked again after a change to a file that it embeds" {
+	append a '#embed "text"'
+	append text 1
+	visits 'a b' --follow c
+	append text 2
+	visits a --follow c
+}
+
 @test "a success does not hold for another path, command, key or version of the script" {
 	dev/check/cached echo <<<a
 	visits b

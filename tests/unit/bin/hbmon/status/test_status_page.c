@@ -112,7 +112,7 @@ static void test_status_page__texts_are_escaped_and_failures_come_first(void **s
 	change(&w, "<script>'", PEER_DOWN);
 	render(&w, "");
 	assert_int_equal(count(&w.page, "<script"), 1); /* the page's own */
-	assert_int_equal(count(&w.page, "</template><script>const "), 1);
+	assert_int_equal(count(&w.page, "</template><script>/*"), 1);
 	assert_int_equal(count(&w.page, "<img"), 0);
 	assert_int_equal(count(&w.page, "at fault: &quot;&amp;"), 1);
 	assert_int_equal(count(&w.page, "<pre>&lt;/pre&gt;\n?\tx\n</pre>"), 1);
