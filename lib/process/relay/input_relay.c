@@ -5,8 +5,10 @@
  * MSG_PEEK. Only after the command has read the copy does the relay consume those bytes and save
  * them. A retry gets the saved bytes first.
  *
- * The pipe has a capacity of one page, so it becomes writable exactly when the command has read the
- * whole piece.
+ * Each piece fills the pipe, whose capacity is set to match, so the pipe becomes writable when the
+ * command reads. With a piece of one page, that means that it has read everything. Larger pieces
+ * are cheaper, but if the command takes only a part of one, no event tells when it has taken the
+ * rest. A timer then stands in for that event, and all later pieces are smaller.
  */
 #include "process/relay/input_relay.h"
 
@@ -16,6 +18,7 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
+#include <sys/timerfd.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -24,9 +27,11 @@
 
 #include "base/banned.h"
 
-enum {
-	KEPT_BYTES = 1 << 20
-};
+constexpr size_t KEPT_BYTES = 1 << 20;
+constexpr size_t PIECE_BYTES_MIN = PIPE_BUF;
+constexpr size_t PIECE_BYTES_MAX = 1 << 16; /* the default capacity of a pipe */
+constexpr long PAUSE_NS_MIN = 100'000;
+constexpr long PAUSE_NS_MAX = 100'000'000;
 
 static bool is_stream_socket(int fd)
 {
@@ -36,22 +41,28 @@ static bool is_stream_socket(int fd)
 	return getsockopt(fd, SOL_SOCKET, SO_TYPE, &type, &size) == 0 && type == SOCK_STREAM;
 }
 
-static bool has_data(int fd)
+static size_t unread_bytes(int fd)
 {
 	int size;
 
-	return ioctl(fd, FIONREAD, &size) == 0 && size > 0;
+	return ioctl(fd, FIONREAD, &size) == 0 && size > 0 ? (size_t)size : 0;
 }
 
-static int shrink_pipe(const struct input_relay *r)
+/* Set the capacity of the command's pipe. Return 0 or a negative errno. */
+static int resize_pipe(struct input_relay *r, size_t capacity)
 {
-	return fcntl(r->write_fd, F_SETPIPE_SZ, PIPE_BUF) < 0 ? -errno : 0;
+	const int error = fcntl(r->write_fd, F_SETPIPE_SZ, (int)capacity) < 0 ? -errno : 0;
+
+	r->capacity = error < 0 ? 0 : capacity;
+	return error;
 }
 
 static void end_input(struct input_relay *r, int error)
 {
 	fd_release(r->write_fd);
-	r->write_fd = -1;
+	fd_release(r->timer_fd);
+	r->write_fd = r->timer_fd = -1;
+	r->pause_ns = 0;
 	if (r->error == 0)
 		r->error = error;
 }
@@ -62,36 +73,60 @@ static bool is_piece_stored(const struct input_relay *r)
 	return r->kind == INPUT_RELAY_FILE || r->position < (int64_t)r->kept.size;
 }
 
-/* Copy the next piece into the empty pipe. Return its size, 0 at the end, or a negative errno. */
-static int64_t copy_piece(const struct input_relay *r)
+/* Return the largest capacity of a pipe that the available input fills. It is a power of two. */
+static size_t choose_piece_size(const struct input_relay *r)
 {
-	char piece[PIPE_BUF];
+	size_t size = r->piece_max, available;
+
+	if (size == PIECE_BYTES_MIN || r->kind == INPUT_RELAY_FILE)
+		return size;
+	if (is_piece_stored(r))
+		available = r->kept.size - (size_t)r->position;
+	else
+		available = unread_bytes(STDIN_FILENO);
+	while (size > PIECE_BYTES_MIN && size > available)
+		size /= 2;
+	return size;
+}
+
+/* Copy the next piece into the empty pipe. Return its size, 0 at the end, or a negative errno. */
+static int64_t copy_piece(struct input_relay *r)
+{
+	char piece[PIECE_BYTES_MAX];
 	const char *data = piece;
+	size_t size = choose_piece_size(r);
 	int64_t n;
 
+	if (size != r->capacity && resize_pipe(r, size) < 0) {
+		size = r->piece_max = PIECE_BYTES_MIN; /* the user's pipes are at their limit */
+		(void)resize_pipe(r, size); /* a failure only costs time */
+	}
 	if (r->kind == INPUT_RELAY_FILE) {
-		n = fd_read_at(STDIN_FILENO, piece, PIPE_BUF, (uint64_t)(r->start + r->position));
+		n = fd_read_at(STDIN_FILENO, piece, size, (uint64_t)(r->start + r->position));
 	} else if (is_piece_stored(r)) { /* replay what an earlier attempt has read */
 		data = r->kept.data + r->position;
-		n = (int64_t)num_min(PIPE_BUF, r->kept.size - (size_t)r->position);
+		n = (int64_t)num_min(size, r->kept.size - (size_t)r->position);
 	} else if (r->kind == INPUT_RELAY_SOCKET) {
-		n = recv(STDIN_FILENO, piece, PIPE_BUF, MSG_PEEK | MSG_DONTWAIT);
+		n = recv(STDIN_FILENO, piece, size, MSG_PEEK | MSG_DONTWAIT);
 		if (n < 0)
 			return -errno;
 	} else {
 		/* Standard input is a pipe, and tee(2) writes the copy itself. */
-		n = tee(STDIN_FILENO, r->write_fd, PIPE_BUF, SPLICE_F_NONBLOCK);
+		n = tee(STDIN_FILENO, r->write_fd, size, SPLICE_F_NONBLOCK);
 		return n < 0 ? -errno : n;
 	}
-	return n > 0 ? fd_write_some(r->write_fd, span_of(data, (size_t)n)) : n;
+	if (n <= 0)
+		return n;
+	n = fd_write_some(r->write_fd, span_of(data, (size_t)n));
+	return n == 0 ? -EAGAIN : n;
 }
 
 /* Move bytes from the stream into memory. Do not wait if another process has taken them. */
 static void keep(struct input_relay *r, size_t size)
 {
-	char piece[PIPE_BUF];
+	char piece[PIECE_BYTES_MAX];
 
-	if (!has_data(STDIN_FILENO) || fd_read(STDIN_FILENO, piece, size) != (int64_t)size)
+	if (unread_bytes(STDIN_FILENO) == 0 || fd_read(STDIN_FILENO, piece, size) != (int64_t)size)
 		end_input(r, -EIO);
 	else if (r->is_lost || size > buf_left(&r->kept))
 		r->is_lost = true;
@@ -99,13 +134,42 @@ static void keep(struct input_relay *r, size_t size)
 		buf_add(&r->kept, span_of(piece, size));
 }
 
-/* Record that the command has read this much of the offered piece. */
-static void consume(struct input_relay *r, size_t size)
+/* Record that the command has read the offered piece, except for its last `unread` bytes. */
+static void consume(struct input_relay *r, size_t unread)
 {
+	const size_t size = r->offered_size - num_min(unread, r->offered_size);
+
 	if (size > 0 && !is_piece_stored(r))
 		keep(r, size);
-	r->offered_size = 0;
+	r->offered_size -= size;
 	r->position += (int64_t)size;
+}
+
+/* Start the timer, for twice as long as before. Without a timer, the caller polls without pause. */
+static void start_pause(struct input_relay *r)
+{
+	struct itimerspec pause = { .it_value.tv_nsec = PAUSE_NS_MIN };
+
+	if (r->pause_ns > 0)
+		pause.it_value.tv_nsec = (long)num_min(2 * (uint64_t)r->pause_ns, PAUSE_NS_MAX);
+	if (r->timer_fd < 0)
+		r->timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
+	r->pause_ns =
+		timerfd_settime(r->timer_fd, 0, &pause, NULL) < 0 ? 0 : pause.it_value.tv_nsec;
+}
+
+/*
+ * Prepare to wait for a command whose pipe is neither full nor empty, because it has read only a
+ * part of the piece, or has enlarged the pipe.
+ */
+static void await_rest(struct input_relay *r)
+{
+	if (r->capacity > PIECE_BYTES_MIN)
+		r->piece_max = r->capacity / 2;
+	if (resize_pipe(r, PIECE_BYTES_MIN) == 0)
+		r->pause_ns = 0; /* the rest fills the pipe again */
+	else
+		start_pause(r);
 }
 
 static bool has_moved(const struct input_relay *r)
@@ -143,7 +207,7 @@ static int copy_file(void)
 	int64_t size = fd_read_at(STDIN_FILENO, data, KEPT_BYTES + 1, 0);
 	int fd = -1;
 
-	if (size >= 0 && size <= KEPT_BYTES)
+	if (size >= 0 && (size_t)size <= KEPT_BYTES)
 		fd = memfd_create("input", MFD_CLOEXEC | MFD_ALLOW_SEALING);
 	if (fd >= 0 && (fd_write_at(fd, span_of(data, (size_t)size), 0) < 0 ||
 			fcntl(fd, F_ADD_SEALS, F_SEAL_WRITE | F_SEAL_GROW | F_SEAL_SHRINK) < 0)) {
@@ -158,7 +222,8 @@ int input_relay_open(struct input_relay *r)
 {
 	int ends[2];
 
-	r->write_fd = -1;
+	r->write_fd = r->timer_fd = -1;
+	r->piece_max = PIECE_BYTES_MAX;
 	r->position = 0;
 	r->error = 0;
 	if (r->kind == INPUT_RELAY_NONE)
@@ -183,11 +248,15 @@ int input_relay_open(struct input_relay *r)
 		return -errno;
 	r->child_fd = ends[0];
 	r->write_fd = ends[1];
-	return shrink_pipe(r); /* to the size of one piece */
+	if (fcntl(r->write_fd, F_SETFL, O_NONBLOCK) < 0) /* the command may shrink the pipe */
+		return -errno;
+	return resize_pipe(r, PIECE_BYTES_MIN);
 }
 
 struct pollfd input_relay_event(const struct input_relay *r)
 {
+	if (r->pause_ns > 0)
+		return (struct pollfd){ .fd = r->timer_fd, .events = POLLIN };
 	/* Wait for standard input only if the command needs a new piece from the stream. */
 	if (r->write_fd < 0 || r->offered_size > 0 || is_piece_stored(r))
 		return (struct pollfd){ .fd = r->write_fd, .events = POLLOUT };
@@ -196,14 +265,18 @@ struct pollfd input_relay_event(const struct input_relay *r)
 
 void input_relay_advance(struct input_relay *r)
 {
+	const size_t unread = unread_bytes(r->child_fd);
 	int64_t n;
 
-	if (has_data(r->child_fd)) { /* the command has enlarged the pipe */
-		(void)shrink_pipe(r); /* a failure only costs processor time */
+	consume(r, unread);
+	if (r->write_fd < 0)
+		return; /* another process has taken the input */
+	if (unread > 0) {
+		await_rest(r);
 		return;
 	}
-	consume(r, r->offered_size);
-	n = r->write_fd < 0 ? 0 : copy_piece(r);
+	r->pause_ns = 0;
+	n = copy_piece(r);
 	if (n > 0)
 		r->offered_size = (size_t)n;
 	else if (n != -EAGAIN && n != -EINTR)
@@ -231,13 +304,14 @@ bool input_relay_has_read_stream(const struct input_relay *r)
 /* Withdraw the rest of the piece, so that a background process cannot read it too. */
 static void withdraw_piece(struct input_relay *r)
 {
-	char piece[PIPE_BUF];
+	char piece[PIECE_BYTES_MAX];
 	int64_t unread = 0;
 
 	end_input(r, 0);
-	if (has_data(r->child_fd))
+	if (unread_bytes(r->child_fd) > 0)
 		unread = fd_read(r->child_fd, piece, r->offered_size);
-	consume(r, r->offered_size - (unread > 0 ? (size_t)unread : 0));
+	consume(r, unread > 0 ? (size_t)unread : 0);
+	r->offered_size = 0;
 }
 
 int input_relay_close(struct input_relay *r)

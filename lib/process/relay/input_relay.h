@@ -33,7 +33,11 @@ struct input_relay {
 	int64_t start; /* the initial offset; -1 if the input has none */
 	int64_t position; /* bytes that this attempt has read */
 	int write_fd; /* -1 after the end of the input */
-	size_t offered_size; /* the size of the piece in the command's pipe */
+	size_t offered_size; /* bytes in the command's pipe that have not been consumed */
+	size_t capacity; /* of that pipe; 0 if it is unknown */
+	size_t piece_max; /* lowered whenever the command reads only a part of a piece */
+	int timer_fd; /* -1 until the first pause */
+	long pause_ns; /* of the timer; 0 unless it stands in for an event of the pipe */
 	int error;
 };
 
