@@ -52,6 +52,7 @@ struct search {
 	const struct verify_config *config;
 	struct discovered *found;
 	struct map seen;
+	struct map state_directories; /* those that have a name with the suffix of a state file */
 	size_t root_size; /* length of the operand that is being searched */
 	size_t matches; /* below that operand, including those that were seen before */
 	char root[PATH_MAX]; /* canonical path of that operand */
@@ -66,6 +67,17 @@ struct search {
 static bool matches(const char *name, const char *pattern)
 {
 	return fnmatch(pattern, name, FNM_EXTMATCH | FNM_CASEFOLD) == 0;
+}
+
+/* Like matches, for a pattern that needs an ALGORITHM. Most names avoid that slow pattern. */
+static bool matches_algorithm(const char *name, const char *pattern)
+{
+	static const char *const starts[] = { "md5", "sha", "b2", "b3", "blake", "xxh", "crc" };
+
+	for (size_t i = 0; i < ARRAY_COUNT(starts); i++)
+		if (strcasestr(name, starts[i]) != NULL)
+			return matches(name, pattern);
+	return false;
 }
 
 static bool has_extension(const char *name, const char *extension)
@@ -104,7 +116,7 @@ static bool has_manifest_name(const char *name)
 
 	/* Recognize an extension, as in x.sha256, x.md5sum, x.sfv or x.DIGESTS. */
 	if (dot != NULL && dot != name &&
-	    (matches(dot + 1, ALGORITHM "?(sum?(s))") || matches(dot + 1, "sfv") ||
+	    (matches_algorithm(dot + 1, ALGORITHM "?(sum?(s))") || has_extension(dot, ".sfv") ||
 	     strcmp(dot + 1, "DIGESTS") == 0))
 		return true;
 	if (strcasestr(name, "sum") == NULL)
@@ -123,9 +135,11 @@ static bool has_manifest_name(const char *name)
 static bool has_ambiguous_name(const char *name)
 {
 	if (strchr(name, '.') == NULL)
-		return matches(name, "@(" ALGORITHM "|digests)") || strcmp(name, "Release") == 0;
-	return matches(name, "?*.sha") ||
-	       (matches(name, "*.txt") && matches(name, "?(*[-_.])" ALGORITHM ".txt"));
+		return matches_algorithm(name, ALGORITHM) || matches(name, "digests") ||
+		       strcmp(name, "Release") == 0;
+	if (has_extension(name, ".txt"))
+		return matches_algorithm(name, "?(*[-_.])" ALGORITHM ".txt");
+	return has_extension(name + 1, ".sha");
 }
 
 static bool sample_record(void *context, struct span record, uint64_t number)
@@ -443,9 +457,9 @@ static bool is_sidecar(const struct subtree *subtree, const char *path)
 }
 
 /* Any file may be a parity file, so a failed read fails the search, unless the file is private. */
-static bool is_parity_file(struct search *s, const char *path)
+static bool is_parity_file(struct search *s, const char *path, const struct stat *st)
 {
-	const int r = raid_set_probe(s->tree, path);
+	const int r = raid_set_probe(s->tree, path, S_ISREG(st->st_mode) ? st : NULL);
 
 	if (subtree_is_unknown(r) && r != -EACCES && r != -EPERM && r != -ELOOP) {
 		subtree_log_error(path, r);
@@ -455,30 +469,46 @@ static bool is_parity_file(struct search *s, const char *path)
 }
 
 /* Add a file if it is a manifest or belongs to a set, and return whether it does. */
-static bool recognize(struct search *s, const char *path)
+static bool recognize(struct search *s, const char *path, const struct stat *st)
 {
 	const char *name = path_name(path);
+	const bool may_have_state = map_find(&s->state_directories, path_prefix(path)) != NULL;
 
 	/* Skip the metadata files of macOS, and the originals that repair keeps. */
 	if (strncmp(name, "._", 2) == 0 ||
 	    (strstr(name, ".damaged") != NULL && matches(name, "*.damaged?(-+([0-9]))")))
 		return false;
-	if (is_manifest(s->tree, path) || has_state_file(s->tree, span_str(path)))
+	if (is_manifest(s->tree, path) ||
+	    (may_have_state && has_state_file(s->tree, span_str(path))))
 		add_recognized(s, path, add_name_key);
 	else if (s->config->hmac != NULL)
 		return false; /* a set cannot be authenticated */
-	else if (has_extension(name, ".par2") || is_parity_file(s, path))
+	else if (has_extension(name, ".par2") || is_parity_file(s, path, st))
 		add_recognized(s, path, add_operand_keys);
 	else
 		return false;
 	return true;
 }
 
+/* Note where state files can be, which saves a lookup for each file in the other directories. */
+static void on_name(void *context, const char *directory, const char *name)
+{
+	struct search *s = context;
+	char *path;
+
+	if (!has_extension(name, SIDECAR_STATE))
+		return;
+	path = path_join(span_str(directory), span_str(name));
+	(void)map_add(&s->state_directories, path_prefix(path), 0); /* it may be known already */
+	mem_free(path);
+}
+
 static bool on_file(void *context, const char *path, const struct stat *st)
 {
 	struct search *s = context;
 
-	if (!is_in_recovery_directory(s, path) && !is_sidecar(s->tree, path) && !recognize(s, path))
+	if (!is_in_recovery_directory(s, path) && !is_sidecar(s->tree, path) &&
+	    !recognize(s, path, st))
 		coverage_add_file(&s->found->coverage, st);
 	return true;
 }
@@ -489,10 +519,9 @@ static bool on_link(void *context, const char *path, const struct stat *st)
 	struct search *s = context;
 	struct stat target;
 
-	(void)st;
 	if (is_in_recovery_directory(s, path) ||
 	    (subtree_stat(&subtree_anywhere, path, &target) == 0 && S_ISDIR(target.st_mode)) ||
-	    !recognize(s, path))
+	    !recognize(s, path, st))
 		s->links_skipped++;
 	return true;
 }
@@ -505,6 +534,7 @@ static enum exit_code search_operand(struct search *s, const char *path)
 {
 	struct walk_config config = { .fn = on_file,
 				      .link_fn = on_link,
+				      .name_fn = on_name,
 				      .context = s,
 				      .limits = &s->config->limits,
 				      .follows_links = s->config->follows_links != 0 };
@@ -565,11 +595,13 @@ enum exit_code discover(struct discovered *found, const struct verify_config *co
 
 	*found = (struct discovered){ .count = 0 };
 	map_init(&s.seen, 0);
+	map_init(&s.state_directories, 0);
 	if (directories.count == 0)
 		code = search_operand(&s, ".");
 	for (size_t i = 0; i < directories.count; i++)
 		code = exit_worse(code, search_operand(&s, directories.items[i]));
 	map_release(&s.seen);
+	map_release(&s.state_directories);
 	return code;
 }
 

@@ -91,15 +91,19 @@ static bool read_last_table(int fd, struct buf *table)
 
 /*
  * Return the highest version in the two headers of a file. If neither is intact, return 0, or the
- * negative errno of a failed lookup or read.
+ * negative errno of a failed lookup or read. `known` is as for raid_set_probe.
  */
-static int64_t read_version(const struct subtree *tree, const char *path)
+static int64_t read_version(const struct subtree *tree, const char *path, const struct stat *known)
 {
 	char head[PARITY_HEAD_BYTES];
 	struct stat st;
 	uint32_t version = 0;
-	int fd, r = subtree_stat_regular(tree, path, &st);
+	int fd, r = 0;
 
+	if (known != NULL)
+		st = *known;
+	else
+		r = subtree_stat_regular(tree, path, &st);
 	if (r < 0)
 		return r;
 	if (st.st_size <= PARITY_HEAD_BYTES)
@@ -121,21 +125,21 @@ static int64_t read_version(const struct subtree *tree, const char *path)
 	return version > 0 ? (int64_t)version : r;
 }
 
-int raid_set_probe(const struct subtree *tree, const char *path)
+int raid_set_probe(const struct subtree *tree, const char *path, const struct stat *known)
 {
-	const int64_t version = read_version(tree, path);
+	const int64_t version = read_version(tree, path, known);
 
 	return version > 0 ? 1 : (int)version;
 }
 
 bool is_raid_file(const struct subtree *tree, const char *path)
 {
-	return read_version(tree, path) > 0;
+	return read_version(tree, path, NULL) > 0;
 }
 
 enum exit_code raid_file_check_version(const struct subtree *tree, const char *path)
 {
-	if (read_version(tree, path) <= PARITY_VERSION)
+	if (read_version(tree, path, NULL) <= PARITY_VERSION)
 		return EXIT_YES;
 	log_error("cannot use %s: written by a newer version of ckcheck", path);
 	return EXIT_MALFORMED;

@@ -35,8 +35,11 @@ struct raid_set {
 /* Return whether the file has a parity header at its start or its end. */
 bool is_raid_file(const struct subtree *tree, const char *path);
 
-/* Like is_raid_file, but return 1, 0, or a negative errno if the file could not be read. */
-int raid_set_probe(const struct subtree *tree, const char *path);
+/*
+ * Like is_raid_file, but return 1, 0, or a negative errno if the file could not be read. `known` is
+ * its status if the caller has just found it to be a regular file, and otherwise NULL.
+ */
+int raid_set_probe(const struct subtree *tree, const char *path, const struct stat *known);
 
 /* Return EXIT_YES, or log an error and return EXIT_MALFORMED if the file has a newer format. */
 enum exit_code raid_file_check_version(const struct subtree *tree, const char *path);

@@ -31,8 +31,7 @@ void directory_access_begin(struct directory_access *access, int fd, const char 
 
 	*access = (struct directory_access){ .output = sidecars_path(path, ""),
 					     .group = st.st_gid,
-					     .allowed = is_known ? 0777 : S_IRWXU,
-					     .directory = BUF_INIT(SIZE_MAX) };
+					     .allowed = is_known ? 0777 : S_IRWXU };
 }
 
 static void apply_directory(struct directory_access *access, struct span directory)
@@ -56,12 +55,8 @@ void directory_access_add(struct directory_access *access, const char *path)
 	struct span rest;
 	char *absolute;
 
-	if (access->allowed == S_IRWXU ||
-	    (access->directory.size > 0 &&
-	     span_equal(path_prefix(path), buf_span(&access->directory))))
+	if (access->allowed == S_IRWXU || !map_add(&access->spellings, path_prefix(path), 0))
 		return;
-	buf_reset(&access->directory);
-	buf_add(&access->directory, path_prefix(path));
 	absolute = sidecars_path(path, "");
 	/* Go up, with the trailing slash, until a directory is known or is above the output. */
 	for (rest = path_prefix(absolute);
@@ -81,6 +76,6 @@ void directory_access_end(struct directory_access *access, int fd)
 	if (access->allowed != 0777)
 		restore_access_restrict(fd, access->output, &model, 1);
 	mem_free(access->output);
-	buf_release(&access->directory);
+	map_release(&access->spellings);
 	map_release(&access->seen);
 }

@@ -8,7 +8,6 @@
 
 #include <sys/stat.h>
 
-#include "base/buf.h"
 #include "collections/map.h"
 
 /* All fields are private. */
@@ -16,7 +15,7 @@ struct directory_access {
 	char *output; /* the absolute path of the new file */
 	gid_t group; /* that of the new file */
 	mode_t allowed;
-	struct buf directory; /* of the latest file, as the caller spelled it */
+	struct map spellings; /* the directories of the files, as the caller spelled them */
 	struct map seen; /* the absolute paths of the directories that have been examined */
 };
 

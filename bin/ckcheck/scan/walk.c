@@ -105,8 +105,11 @@ static void push_directory(struct walker *w, char *path, const struct stat *st)
 					    .device = st->st_dev,
 					    .inode = st->st_ino };
 
-	while (directory_next(&listing))
+	while (directory_next(&listing)) {
 		add_name(&directory, listing.name, listing.type);
+		if (w->config->name_fn != NULL)
+			w->config->name_fn(w->config->context, path, listing.name);
+	}
 	if (directory_close(&listing) < 0 && !has_vanished(w, listing.error))
 		report_failure(w, path, -listing.error);
 	if (buf_error(&directory.names) < 0)

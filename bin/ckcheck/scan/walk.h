@@ -43,6 +43,8 @@ struct walk_config {
 		*tree; /* holds the starting path, and decides which links can be followed */
 	walk_fn *fn;
 	walk_fn *link_fn; /* called for each link that is not followed; may be NULL */
+	/* Called for every name in a directory, before any entry is visited; may be NULL. */
+	void (*name_fn)(void *context, const char *directory, const char *name);
 	void *context;
 	const struct walk_limits *limits; /* or NULL */
 	const struct sidecars *sidecars; /* names and directories to skip silently, or NULL */

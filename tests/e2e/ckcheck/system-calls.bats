@@ -39,3 +39,25 @@ load ../../lib/common
 	assert_equal "$(grep -c ^MOVED <<<"$output")" 300
 	run ! grep file- trace
 }
+
+@test "ckcheck check -r: the search opens each file once, and looks for no state of it" {
+	needs_strace
+	mkdir -p top/plain top/archive
+	seq 30000 | split -l 100 - top/plain/file-
+	echo data >top/archive/data
+	ckcheck update -q -C top/archive top/archive/any-name .
+	run -0 strace -f -o trace -e trace=/^open ckcheck check -r top
+	assert_output_has '1 manifest, 1 file verified, 0 not OK, 300 not covered'
+	assert_equal "$(grep -c file- trace)" 300
+}
+
+@test "ckcheck protect -r: a directory is not examined again for each of its files" {
+	needs_strace
+	mkdir -p p/part-{1..4}
+	for directory in p/*; do
+		seq 100 | split -l 1 - "$directory/file-"
+	done
+	strace -f -o trace -e trace=%file ckcheck protect -r -o set.par2 p
+	assert_compare "$(grep -Ec '["/]part-[1-4]/?"' trace)" -le 200
+	ckcheck check -q set.par2
+}
