@@ -45,7 +45,8 @@ struct manifest_search {
 	struct buf found; /* manifest name of the entries in `out`; empty if none yet */
 	enum name_match match; /* of `found` */
 	bool is_ambiguous; /* another manifest name matches equally well */
-	struct buf normal_name, normal_entry; /* scratch space for match_name */
+	struct buf normal_name, folded_name; /* those forms of `name` */
+	struct buf normal_entry; /* scratch space for match_name */
 	bool has_mac;
 	uint64_t line_count; /* apart from comments */
 	struct failure_sample listed; /* the names of the entries, for a message */
@@ -67,6 +68,18 @@ static bool ends_with_name(struct span name, struct span end)
 	return separator == '/' || separator == '\\';
 }
 
+/* Return whether a name cannot match in any spelling. This is quick, and true of most names. */
+static bool is_unrelated(const struct manifest_search *s, struct span name)
+{
+	const char last = name.len == 0 ? ' ' : name.data[name.len - 1];
+
+	if (last <= ' ' || last > '~' || !unicode_names_is_ascii(name))
+		return false; /* folding may change more than its case */
+	if (s->other_name.len > 0 && span_ends(name, s->other_name))
+		return false;
+	return !span_case_ends(name, buf_span(&s->folded_name));
+}
+
 /*
  * Return how well a name in the manifest matches the name to look up. It may be equal, or end with
  * that name after a slash, either exactly or after Unicode normalization.
@@ -74,13 +87,14 @@ static bool ends_with_name(struct span name, struct span end)
 static enum name_match match_name(struct manifest_search *s, struct span name)
 {
 	bool is_end = ends_with_name(name, s->name);
-	struct span wanted, normal;
+	struct span wanted = buf_span(&s->normal_name), normal;
 
 	if (span_equal(name, s->name))
 		return MATCH_EXACT;
 	if (is_end && ends_with_name(s->path, name))
 		return MATCH_PATH;
-	wanted = unicode_names_normalize(s->name, &s->normal_name);
+	if (is_unrelated(s, name))
+		return MATCH_NONE;
 	normal = unicode_names_normalize(name, &s->normal_entry);
 	if (span_equal(normal, wanted))
 		return MATCH_EQUIVALENT;
@@ -88,7 +102,7 @@ static enum name_match match_name(struct manifest_search *s, struct span name)
 		return MATCH_END;
 	if (ends_with_name(normal, wanted))
 		return MATCH_EQUIVALENT_END;
-	wanted = name_fold(s->name, &s->normal_name);
+	wanted = buf_span(&s->folded_name);
 	normal = name_fold(name, &s->normal_entry);
 	if (span_equal(normal, wanted) || ends_with_name(normal, wanted))
 		return MATCH_FOLDED;
@@ -213,6 +227,8 @@ static enum exit_code find_entries(struct manifest_search *s, const struct manif
 	/* Without a subject, the parser would take a digest alone for a malformed line. */
 	if (config->accepts_lone_entry && s->reader.subject.len == 0)
 		s->reader.subject = SPAN_LITERAL("-");
+	(void)unicode_names_normalize(s->name, &s->normal_name);
+	(void)name_fold(s->name, &s->folded_name);
 	code = search_manifest(s, config);
 	if (config->accepts_lone_entry && s->found.size == 0 && s->line_count == 1 &&
 	    s->listed.count == 1) {
@@ -244,6 +260,7 @@ enum exit_code manifest_lookup_run(const struct manifest_lookup *config,
 		.found = BUF_INIT(LIMIT_RECORD_BYTES),
 		.decoded = BUF_INIT(LIMIT_RECORD_BYTES),
 		.normal_name = BUF_INIT(LIMIT_RECORD_BYTES),
+		.folded_name = BUF_INIT(LIMIT_RECORD_BYTES),
 		.normal_entry = BUF_INIT(LIMIT_RECORD_BYTES),
 		.is_bagit = entry_name_is_bagit_manifest(label),
 		.name = path_strip_dot(name),
@@ -258,6 +275,7 @@ enum exit_code manifest_lookup_run(const struct manifest_lookup *config,
 	buf_release(&search.found);
 	buf_release(&search.decoded);
 	buf_release(&search.normal_name);
+	buf_release(&search.folded_name);
 	buf_release(&search.normal_entry);
 	if (code != EXIT_YES)
 		return code;
