@@ -81,9 +81,14 @@ local work_left = WORK_MAX
 
 --- Text, bytes and replies.
 
+-- Formatting is slow, and the items of a range repeat their versions and revisions.
+local text_of_number = {}
+
 -- tostring would round a revision to 14 digits.
 local function text(number)
-	return string.format('%.0f', number)
+	local digits = text_of_number[number] or string.format('%.0f', number)
+	text_of_number[number] = digits
+	return digits
 end
 
 local function boolean(is_true)
@@ -335,17 +340,55 @@ local function read_record(key)
 end
 
 local function value_field(record)
-	return struct.pack('>d', record.mod) .. record.key
+	return struct.pack('>dc0', record.mod, record.key)
+end
+
+-- Give the first `count` records their values. A command for each would cost more than its work.
+local function load_values(records, count)
+	for first = 1, count, BATCH do
+		local lacking, fields, size, bytes = {}, {}, 0, 0
+		local last = math.min(first + BATCH - 1, count)
+		for i = first, last do
+			local record = records[i]
+			bytes = bytes + record.size
+			if not record.value then
+				size = size + 1
+				lacking[size], fields[size] = record, value_field(record)
+			end
+		end
+		spend(last - first + 1 + bytes / BYTES_PER_WORK)
+		local values = size > 0 and call('HMGET', VALUES, unpack(fields))
+		for i = 1, size do
+			lacking[i].value = values[i]
+		end
+	end
 end
 
 local function value_of(record)
-	spend(1 + record.size / BYTES_PER_WORK)
-	return record.value or call('HGET', VALUES, value_field(record))
+	load_values({ record }, 1)
+	return record.value
 end
 
-local function append_item(list, record, is_key_only)
-	append(list, record.key, is_key_only and '' or value_of(record), text(record.create),
-		text(record.mod), text(record.version), record.lease)
+-- Append the first `count` records as items.
+local function append_items(list, records, count, is_key_only)
+	local at = #list
+	if not is_key_only then
+		load_values(records, count)
+	end
+	for i = 1, count do
+		local record = records[i]
+		list[at + 1] = record.key
+		list[at + 2] = is_key_only and '' or record.value
+		list[at + 3] = text(record.create)
+		list[at + 4] = text(record.mod)
+		list[at + 5] = text(record.version)
+		list[at + 6] = record.lease
+		at = at + 6
+	end
+end
+
+local function append_item(list, record)
+	append_items(list, { record }, 1)
 end
 
 -- Return an iterator over the members of a sorted set from min to max, which reads in batches.
@@ -712,7 +755,9 @@ local function sort_records(records, target, is_descending)
 	local sign = is_descending and -1 or 1
 	for rank, record in ipairs(records) do
 		record.rank = rank
-		record.value = target == 'value' and value_of(record) or record.value
+	end
+	if target == 'value' then
+		load_values(records, #records)
 	end
 	table.sort(records, function(a, b)
 		local order
@@ -730,15 +775,16 @@ end
 -- Return the records that pass the filters in their final order, and the number of keys visited.
 -- In key order, the scan ends with the first record beyond the limit.
 local function select_records(view, range)
-	local records, count = {}, 0
+	local records, size, count = {}, 0, 0
 	local is_by_key = range.target == 'key'
 	scan(view, range.keys, is_by_key and range.is_descending, function(record)
 		count = count + 1
 		if is_within(record.mod, range.min_mod, range.max_mod) and
 			is_within(record.create, range.min_create, range.max_create) then
-			records[#records + 1] = record
+			size = size + 1
+			records[size] = record
 		end
-		return is_by_key and range.limit > 0 and #records > range.limit
+		return is_by_key and range.limit > 0 and size > range.limit
 	end)
 	if not is_by_key then
 		sort_records(records, range.target, range.is_descending)
@@ -817,10 +863,8 @@ local function read_range(plan, range)
 		count = count_keys(view, range.keys)
 	end
 	append(plan.results, revision_of(plan), text(count), boolean(has_more), text(item_count))
-	for i = 1, item_count do
-		spend(2)
-		append_item(plan.results, records[i], range.flags.k)
-	end
+	spend(2 * item_count)
+	append_items(plan.results, records, item_count, range.flags.k)
 end
 
 function instructions.range()
@@ -891,9 +935,7 @@ function instructions.delete()
 		end
 		local item_count = flags.p and #records or 0
 		append(plan.results, revision_of(plan), text(#records), text(item_count))
-		for i = 1, item_count do
-			append_item(plan.results, records[i])
-		end
+		append_items(plan.results, records, item_count)
 	end
 end
 

@@ -67,6 +67,14 @@ changes_so_far()
 	assert_equal "$(changes_so_far)" "$before"
 }
 
+@test "redis script: a range reads its values in batches" {
+	repeat 1 "run $(puts k 0)"
+	redis_cli primary config resetstat
+	assert_reply 'ok * 1000 0 1000 k-0 v * k-999 v *' run range k l 0 0 0 0 '' 0 0 0 0
+	redis_cli primary info commandstats >statistics
+	assert_compare "$(awk -F '[=,]' '{ calls += $2 } END { print calls }' statistics)" -le 50
+}
+
 @test "redis script: a user that lacks one write command changes nothing" {
 	assert_reply 'ok *' run put a 1 0 ''
 	before=$(changes_so_far)
