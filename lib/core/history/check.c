@@ -30,6 +30,10 @@
  *
  * If an operation reads a value that no operation could have written, the search is skipped.
  *
+ * To rule out a late violation, the search would backtrack through every order of all that precedes
+ * it. So if it has made no progress for long, it examines only the operations around that point,
+ * from any state. If those have no valid order, neither has the whole (see core/history/window.c).
+ *
  * These terms are used below:
  *
  * - A configuration is the object's state together with the operations linearized so far.
@@ -52,8 +56,14 @@ enum {
 	POLL_EVERY = 4096
 };
 
+constexpr uint64_t FIRST_PATIENCE = 16384; /* configurations without progress */
+constexpr uint32_t FIRST_MARGIN = 32; /* operations before that point */
+constexpr uint32_t MARGINS_AFTER = 8; /* later operations cost little, if they are never reached */
+constexpr unsigned EXCERPT_SHARE = 4; /* an excerpt gets this fraction of the patience and memory */
+
 enum search_status {
 	SEARCHING,
+	STALLED,
 	FOUND,
 	EXHAUSTED,
 	OUT_OF_TIME,
@@ -66,6 +76,9 @@ struct check {
 	const struct history_limits *limits;
 	uint64_t visited;
 	uint32_t reached; /* furthest position that the first remaining return has reached */
+	uint32_t reached_op; /* the completed operation of that return */
+	uint64_t patience; /* configurations that may follow any progress */
+	uint64_t stalls_at; /* the value of `visited` at which the search stalls */
 	uint64_t *useful_in; /* per value: the last value of `generation` at which it was useful */
 	uint64_t generation;
 	bool is_marked; /* `useful_in` is up to date for the current configuration */
@@ -230,9 +243,10 @@ static bool has_earlier_equivalent(const struct search_state *s, const struct se
 		 * If pending operations can expire, other must also have been called earlier.
 		 * Otherwise, linearizing it first could make one of them expire sooner.
 		 */
-		if (other->effect == candidate->effect &&
+		if (other->effect_hash == candidate->effect_hash &&
 		    other->op->returned < candidate->op->returned &&
-		    (other->op->invoked < candidate->op->invoked || !s->has_expiring))
+		    (other->op->invoked < candidate->op->invoked || !s->has_expiring) &&
+		    search_have_same_effect(other, candidate))
 			return true;
 	}
 	return false;
@@ -314,8 +328,11 @@ static enum search_status visit_configuration(struct check *c)
 	first_return = search_first_return(s);
 	if (first_return == SEARCH_HEAD)
 		return FOUND; /* no completed operation remains */
-	if (s->entries[first_return].position > c->reached)
+	if (s->entries[first_return].position > c->reached) {
 		c->reached = s->entries[first_return].position; /* where to look for a violation */
+		c->reached_op = s->entries[first_return].completed;
+		c->stalls_at = num_max(c->stalls_at, c->visited + c->patience);
+	}
 	c->visited++;
 	switch (history_cache_visit(&c->cache, search_key(s), s->used)) {
 	case HISTORY_VISIT_FULL:
@@ -330,14 +347,14 @@ static enum search_status visit_configuration(struct check *c)
 	if (c->visited % POLL_EVERY == 0 && c->limits->is_over != NULL &&
 	    c->limits->is_over(c->limits->context))
 		return OUT_OF_TIME;
-	return SEARCHING;
+	return c->visited >= c->stalls_at ? STALLED : SEARCHING;
 }
 
-/* Search until an order is found, all are ruled out, or a limit is reached. */
-static enum search_status run(struct check *c)
+/* Continue until an order is found, all are ruled out, the search stalls or a limit is reached. */
+static enum search_status resume(struct check *c)
 {
 	struct search_state *s = &c->search;
-	enum search_status status = visit_configuration(c);
+	enum search_status status = SEARCHING;
 
 	while (status == SEARCHING) {
 		uint32_t first_return = search_first_return(s);
@@ -361,6 +378,75 @@ static enum search_status run(struct check *c)
 		} else if (!search_pop(s)) {
 			status = EXHAUSTED;
 		}
+	}
+	return status;
+}
+
+/* Begin the search, and return as resume does. */
+static enum search_status begin(struct check *c)
+{
+	const enum search_status status = visit_configuration(c);
+
+	return status == SEARCHING ? resume(c) : status;
+}
+
+static void check_init(struct check *c, const struct history_slice *slice,
+		       const struct history_limits *limits)
+{
+	*c = (struct check){ .limits = limits };
+	search_init(&c->search, slice);
+	history_cache_init(&c->cache, c->search.used_words, limits->memory_max);
+	c->useful_in = mem_zalloc(c->search.value_count, sizeof(c->useful_in[0]));
+}
+
+static void check_release(struct check *c)
+{
+	history_cache_release(&c->cache);
+	search_release(&c->search);
+	mem_free(c->useful_in);
+}
+
+/*
+ * Return true if a short search proves that the operations around the point at which c has stalled
+ * have no valid order. They begin `margin` operations before that point.
+ */
+static bool is_excerpt_broken(const struct check *c, uint64_t margin)
+{
+	const struct search_state *s = &c->search;
+	const uint64_t end_op = c->reached_op + MARGINS_AFTER * margin;
+	struct history_slice excerpt = { .part = s->slice->part,
+					 .initial.is_unknown = true,
+					 .end = s->slice->end };
+	struct history_limits limits = *c->limits;
+	struct check inner;
+	bool is_broken;
+
+	if (c->reached_op / EXCERPT_SHARE < margin)
+		return false; /* it would be hardly easier than the whole */
+	excerpt.start = s->completed[c->reached_op - margin].op->invoked;
+	if (end_op < s->completed_count)
+		excerpt.end = s->completed[end_op].op->invoked;
+	limits.memory_max /= EXCERPT_SHARE;
+	check_init(&inner, &excerpt, &limits);
+	inner.stalls_at = c->patience / EXCERPT_SHARE; /* whatever its progress */
+	is_broken = begin(&inner) == EXHAUSTED;
+	check_release(&inner);
+	return is_broken;
+}
+
+/* Search until an order is found, all are ruled out, or a limit is reached. */
+static enum search_status run(struct check *c)
+{
+	enum search_status status;
+
+	c->stalls_at = c->patience = FIRST_PATIENCE;
+	status = begin(c);
+	for (uint64_t margin = FIRST_MARGIN; status == STALLED; margin *= 2) {
+		if (is_excerpt_broken(c, margin))
+			return EXHAUSTED;
+		c->patience *= 4; /* faster than the margin, so that excerpts become decidable */
+		c->stalls_at = c->visited + c->patience;
+		status = resume(c);
 	}
 	return status;
 }
@@ -415,14 +501,11 @@ struct history_answer history_check(const struct history_slice *slice,
 		[OUT_OF_TIME] = HISTORY_NO_TIME,
 		[OUT_OF_MEMORY] = HISTORY_NO_MEMORY,
 	};
-	struct check c = { .limits = limits };
+	struct check c;
 	struct history_answer answer = { .order = NULL };
 	enum search_status status = EXHAUSTED;
 
-	search_init(&c.search, slice);
-	history_cache_init(&c.cache, c.search.used_words, limits->memory_max);
-	/* For each value, the last generation in which mark_useful marked it. */
-	c.useful_in = mem_zalloc(c.search.value_count, sizeof(c.useful_in[0]));
+	check_init(&c, slice, limits);
 	answer.suspect = find_unwritten_read(&c.search);
 	if (answer.suspect == HISTORY_NEVER) {
 		status = run(&c);
@@ -433,9 +516,7 @@ struct history_answer history_check(const struct history_slice *slice,
 	answer.reached = c.reached;
 	if (status == FOUND)
 		set_order(&c.search, &answer);
-	history_cache_release(&c.cache);
-	search_release(&c.search);
-	mem_free(c.useful_in);
+	check_release(&c);
 	return answer;
 }
 

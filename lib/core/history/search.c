@@ -179,6 +179,12 @@ static void init_values(struct search_state *s)
 
 /* --- Operations */
 
+/* Return a number that is equal for operations with the same effect, and rarely for others. */
+static uint32_t hash_effect(const struct history_op *op)
+{
+	return (uint32_t)splitmix_of(op->in + 3 * op->second + 5 * op->out + 7 * op->verb->kind);
+}
+
 /*
  * Split the slice's operations into completed ones, which were called and returned within the
  * slice, and pending ones, which may or may not take effect in it.
@@ -194,6 +200,7 @@ static void partition_ops(struct search_state *s)
 		bool has_returned = op->returned < slice->end;
 		/* A pending operation cannot take effect after its return, if it has one. */
 		struct search_op o = { .op = op,
+				       .effect_hash = hash_effect(op),
 				       .expires = has_returned ? op->returned : HISTORY_NEVER };
 
 		if (op->invoked >= slice->end)
@@ -256,27 +263,9 @@ static void classify(struct search_state *s)
 	}
 }
 
-static int compare_completed(const void *a, const void *b)
+bool search_have_same_effect(const struct search_op *a, const struct search_op *b)
 {
-	const struct search_op *const *one = a, *const *two = b;
-
-	return compare_effects((*one)->op, (*two)->op);
-}
-
-/* Give completed operations with the same effect the same number. */
-static void number_effects(struct search_state *s)
-{
-	struct search_op **sorted = mem_zalloc(s->completed_count, sizeof(sorted[0]));
-
-	for (uint32_t i = 0; i < s->completed_count; i++)
-		sorted[i] = &s->completed[i];
-	if (s->completed_count > 0)
-		qsort(sorted, s->completed_count, sizeof(sorted[0]), compare_completed);
-	/* In sorted order, the number increases wherever the effect changes. */
-	for (uint32_t i = 1; i < s->completed_count; i++)
-		sorted[i]->effect = sorted[i - 1]->effect +
-				    (compare_effects(sorted[i - 1]->op, sorted[i]->op) != 0);
-	mem_free(sorted);
+	return compare_effects(a->op, b->op) == 0;
 }
 
 static int compare_entries(const void *a, const void *b)
@@ -330,7 +319,6 @@ void search_init(struct search_state *s, const struct history_slice *slice)
 	assert(slice->part.count < HISTORY_NEVER / 4);
 	partition_ops(s);
 	classify(s);
-	number_effects(s);
 	link_entries(s);
 	init_values(s);
 	s->frames = mem_zalloc((size_t)s->completed_count + s->pending_count, sizeof(s->frames[0]));

@@ -36,7 +36,7 @@ struct search_op {
 	const struct history_op *op;
 	uint32_t required_value, written_value;
 	uint32_t expires; /* if pending: the position from which it can no longer take effect */
-	uint32_t effect; /* equal for completed operations with the same effect */
+	uint32_t effect_hash; /* equal for operations with the same effect */
 };
 
 /* A link in a value's circular list of operations. The head of value v's list is link v. */
@@ -141,5 +141,8 @@ const struct search_op *search_op_at(const struct search_state *s, uint32_t link
  * linearized.
  */
 uint32_t search_first_return(const struct search_state *s);
+
+/* Return whether two operations require the same state, and change it in the same way. */
+bool search_have_same_effect(const struct search_op *a, const struct search_op *b);
 
 #endif

@@ -347,6 +347,56 @@ static void test_check__agrees_on_slices_from_any_state(void **state)
 	print_message("%zu of %zu can be ordered\n", ordered, cases);
 }
 
+/* --- Long histories */
+
+static struct history_answer answer_for(const struct made *m)
+{
+	struct history *h = made_into_history(m, HISTORY_REGISTER);
+	struct history_slice slice = { .part = history_part(h, 0), .end = HISTORY_NEVER };
+	struct history_answer answer = history_check(&slice, &no_limits);
+
+	history_answer_release(&answer);
+	history_free(h);
+	return answer;
+}
+
+static void test_check__a_late_violation_costs_little_more_than_a_valid_order(void **state)
+{
+	const struct making how = {
+		.seed = 4, .clients = 10, .keys = 1, .ops = 30000, .values = 50, .read_percent = 50
+	};
+	struct made m = made_history(&how);
+	const struct history_answer valid = answer_for(&m);
+	struct history_answer broken;
+
+	(void)state;
+	assert_true(made_spoil(&m, 30));
+	broken = answer_for(&m);
+	assert_int_equal(valid.verdict, HISTORY_ORDERED);
+	assert_int_equal(broken.verdict, HISTORY_BROKEN);
+	assert_in_range(broken.visited, 1, valid.visited * 3 / 2);
+	free(m.events);
+}
+
+/* Only the last of many additions with unknown outcomes has taken effect, or none explains it. */
+static void test_check__a_stalled_search_goes_on_if_an_excerpt_proves_nothing(void **state)
+{
+	char text[32768];
+	size_t size = 0;
+
+	(void)state;
+	for (unsigned i = 0; i < 600; i++)
+		size += (size_t)snprintf(text + size, sizeof(text) - size,
+					 "99 invoke add c 0\n99 ok add c 0\n");
+	for (unsigned i = 0; i < 16; i++)
+		size += (size_t)snprintf(text + size, sizeof(text) - size,
+					 "%u invoke add c %u\n%u info add c\n", i, 2u << i, i);
+	(void)snprintf(text + size, sizeof(text) - size, "99 invoke read c\n99 ok read c 65536\n");
+	assert_int_equal(judge(HISTORY_COUNTER, text), HISTORY_ORDERED);
+	(void)snprintf(text + size, sizeof(text) - size, "99 invoke read c\n99 ok read c 1\n");
+	assert_int_equal(judge(HISTORY_COUNTER, text), HISTORY_BROKEN);
+}
+
 /* --- Limits */
 
 static bool count_down(void *context)
