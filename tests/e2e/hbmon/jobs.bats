@@ -209,7 +209,8 @@ failure_id()
 	# The allowance does not grow while the clock is held, however slowly the reports arrive.
 	hold_clock_until refused watch --config hbmon.conf
 	export TSAN_OPTIONS="${TSAN_OPTIONS-} die_after_fork=0"
-	run -5 backup sh -c 'exit 5'
+	# The run must not give up before the refusal: it would drop the other copies as delivered.
+	run -5 hold_clock_until refused backup sh -c 'exit 5'
 	wait_until 60 grep -q 'refusing reports of the job backup' log
 	touch refused
 	wait_until 60 shows down exit:5
