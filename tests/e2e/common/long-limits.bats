@@ -15,6 +15,6 @@ setup() {
 		trap ": >terminated; exit" TERM
 		read -rt 0.3 <>idle # lets the supervisor fall asleep, which only the fault needs
 		: >started
-		read -rt 60 <>idle'
+		for _ in {1..600}; do read -rt 0.1 <>idle; done'
 	[ -e terminated ]
 }

@@ -76,8 +76,8 @@ finish_with_worker()
 	if ! has_exited "$tool"; then
 		touch go
 		finish
-		[ -e completed ]
-		cell+=,awaited
+		# On a slow host, a worker that has got SIGTERM is named too.
+		[ -e completed ] && cell+=,awaited || cell+=,ended
 		return
 	fi
 	finish

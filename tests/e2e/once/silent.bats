@@ -54,7 +54,7 @@ load ../../lib/runbook
 }
 
 @test "--silent: a job under hbmon run stays silent" {
-	local job=(hbmon run --spool spool --to "127.0.0.1:$(free_port)" backup --
+	local job=(hbmon run --spool spool --retry-for 0 --to "127.0.0.1:$(free_port)" backup --
 		once -Q backup -c 'echo chatter; echo chatter >&2')
 
 	run -0 "${job[@]}"

@@ -22,7 +22,7 @@ load ../../lib/runbook
 	effects_are pay pay pay
 	for job in 'timeout 60 late' 'once try --retries 0 -- late' 'once inner -- late' \
 		'hbmon wait --probe exec:true db -- late' \
-		'hbmon run --spool spool --to 127.0.0.1:'"$(free_port)"' job -- late'; do
+		"hbmon run --spool . --retry-for 0 --to 127.0.0.1:$(free_port) job -- late"; do
 		once forget r
 		# shellcheck disable=SC2086 # the words of a command
 		run -124 once r -- $job
