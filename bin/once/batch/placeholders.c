@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/array.h"
 #include "base/path.h"
 #include "collections/map.h"
 #include "bin/once/batch/items.h"
@@ -116,26 +115,44 @@ char *placeholders_replace(const char *word, const char *item, struct arena *are
 
 /* --- The command. */
 
-/* Refuse the placeholder of GNU parallel at the start of a text, if it has no equivalent here. */
-static int refuse_unsupported(const char *at, struct err *err)
+/* Return the hint for a placeholder of GNU parallel with this text between its braces, or NULL. */
+static const char *hint_for_unsupported(struct span inside)
 {
 	static const char columns[] = "the item is {}, or \"$1\" in -c; for columns, write: "
 				      "-c 'IFS=, read -r a b <<<\"$1\"; COMMAND \"$a\" \"$b\"'";
 	static const char numbers[] = "items have no numbers; name a file after the item, or "
 				      "after a unique ID, as in: -c 'COMMAND \"$1\" >\"$ONCE_ID\"'";
-	/* {2} is not among them, because it occurs in regular expressions such as [0-9]{2}. */
-	static const struct {
-		const char *text, *hint;
-	} unsupported[] = { { "{#}", numbers },  { "{%}", numbers },  { "{1}", columns },
-			    { "{1.}", columns }, { "{1/}", columns }, { "{1//}", columns },
-			    { "{1/.}", columns } };
+	static const char parts[] = "use {.}, {/}, {//} or {/.}, or edit the item in bash, as in: "
+				    "-c 'COMMAND \"${1%.*.*}\"'";
+	const size_t sign = span_starts(inside, SPAN_LITERAL("-")) ? 1 : 0;
+	const size_t digits = strspn(inside.data + sign, "0123456789"); /* the brace ends them */
+	const bool has_column = digits > 0;
+	const struct span edit = has_column ? span_from(inside, sign + digits) : inside;
 
-	for (size_t i = 0; i < ARRAY_COUNT(unsupported); i++)
-		if (span_starts(span_str(at), span_str(unsupported[i].text)))
-			return err_set_hinted(err, -EINVAL,
-					      ERR_TEXT("%s of GNU parallel is not supported",
-						       unsupported[i].text),
-					      "%s", unsupported[i].hint);
+	if (span_list_has("# % ##", inside))
+		return numbers;
+	if (span_list_has(".. ... /.. /... +/ +. +.. +...", edit)) /* those of parallel --plus */
+		return has_column ? columns : parts;
+	if (has_column && span_list_has(". / // /.", edit))
+		return columns;
+	/* {2} stays text, because it occurs in regular expressions such as [0-9]{2}. */
+	if (span_equal(inside, SPAN_LITERAL("1")))
+		return columns;
+	return has_column && sign > 0 && edit.len == 0 ? columns : nullptr;
+}
+
+/* Refuse the placeholder of GNU parallel at the start of a text, if it has no equivalent here. */
+static int refuse_unsupported(const char *at, struct err *err)
+{
+	const struct span inside = span_of(at + 1, strcspn(at + 1, "{}"));
+	const bool is_closed = at[1 + inside.len] == '}';
+	const char *hint = is_closed && inside.len > 0 ? hint_for_unsupported(inside) : nullptr;
+
+	if (hint != nullptr)
+		return err_set_hinted(err, -EINVAL,
+				      ERR_TEXT("{%.*s} of GNU parallel is not supported",
+					       (int)inside.len, inside.data),
+				      "%s", hint);
 	if (span_starts(span_str(at), SPAN_LITERAL("{=")) && strstr(at + 2, "=}") != NULL)
 		return err_set_hinted(
 			err, -EINVAL, "{= =} of GNU parallel is not supported",
@@ -175,6 +192,8 @@ static int check_word(const char *word, enum word_kind kind, struct err *err)
 
 		if (at > word && at[-1] == '$')
 			continue; /* a parameter of the shell, such as ${1} or ${#} */
+		if (at > word && at[-1] == '@' && at[1] == '-')
+			continue; /* an earlier branch of git, such as @{-1} */
 		if (refuse_unsupported(at, err) < 0)
 			return -EINVAL;
 		if (kind == ARGUMENT || p == NO_PLACEHOLDER)

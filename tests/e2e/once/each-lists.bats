@@ -65,7 +65,8 @@ refuses()
 @test "placeholders: other syntax of GNU parallel is refused, with the form for bash" {
 	local form
 
-	for form in '{#}' '{%}' '{1}' '{1/.}' '{= s/a/b/ =}'; do
+	for form in '{#}' '{%}' '{1}' '{1/.}' '{= s/a/b/ =}' '{-1}' '{-12//}' '{2/.}' '{3.}' \
+		'{..}' '{/..}' '{+.}' '{2..}' '{##}'; do
 		refuses 64 a 'of GNU parallel is not supported' -- act "out-$form"
 		refuses 64 a "-c '" -c "act \"\$1\" $form"
 	done
@@ -88,6 +89,8 @@ refuses()
 @test "placeholders: other braces are text" {
 	assert_equal "$(once each -q 1 -- echo '{print $1}' '[0-9]{2}' '${1}${#}' a:::b <<<i)" \
 		'{print $1} [0-9]{2} ${1}${#} a:::b i'
+	assert_equal "$(once each -q 4 -- echo '{1..5}' '{2,3}' '{1.5}' '{-}' '@{-1}' '{2.' <<<i)" \
+		'{1..5} {2,3} {1.5} {-} @{-1} {2. i'
 	assert_equal "$(once each -q 2 -c 'echo ${1} ${#} "{}" ${NONE:-{}} |
 		xargs -I{} find . -prune -exec echo {} \;' <<<i)" 'i 1 . .'
 	assert_equal "$(once each -q 3 -c 'IFS=, read -r a b <<<"$1"; echo "$b$a"' <<<x,y)" yx
