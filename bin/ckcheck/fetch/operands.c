@@ -155,11 +155,13 @@ static enum exit_code plan_single_file(const struct fetch_config *config, const 
 						.other_name = name.data,
 						.accepts_lone_entry = true,
 						.alg = -1 };
-	enum exit_code code =
-		download_is_url(config->expected) || expected_names_file(config->expected)
-			? look_up_digests(lookup, url, &expected)
-			: expected_parse(config->expected, lookup.alg, &expected);
+	const bool is_list =
+		download_is_url(config->expected) || expected_names_file(config->expected);
+	enum exit_code code = is_list ? look_up_digests(lookup, url, &expected)
+				      : expected_parse(config->expected, lookup.alg, &expected);
 
+	if (code != EXIT_YES && !is_list)
+		log_hint("--expect also takes a list of checksums, but no file has that name");
 	if (code == EXIT_YES)
 		code = plan_expect(plan, name, &expected);
 	mem_free(label);

@@ -213,6 +213,8 @@ sum=2c8b08da5ce60398e1f19af0e5dccc744df274b826abe585eaba68c525434806 # of src/a
 	serve
 	cp src/a src/download
 	printf '%s  %s\r\n' "$sum" 'C:\dist\a' "$sum" tool "${sum/2/3}" b >SUMS
+	fetch 64 --expect ./SUMZ "$url/good/a"
+	assert_stderr_has 'no file has that name'
 	fetch 0 --expect SUMS "$url/good/a"
 	ckcheck fetch --expect <(cat SUMS) -o dst/tool "$url/good/download"
 	cmp src/a dst/tool
