@@ -72,6 +72,15 @@ start_process()
 	assert_equal "$output" "hbmon: giving up: process $process has ended"
 }
 
+@test "hbmon: a second --pid does not replace the first" {
+	start_process
+	run -64 hbmon until --pid "$process" --pid $$ -- true
+	assert_output_has '--pid cannot be repeated'
+	run -64 hbmon wait --pid "$process" --pid $$ --probe 'exec:true {}' app
+	run -64 timeout 60 hbmon send --pid "$process" --pid $$ "127.0.0.1:$(free_port)"
+	hbmon until --pid $$ --pid $$ -- true
+}
+
 @test "hbmon wait: a zombie has ended" {
 	run -1 sh -c 'true & exec "$@" --pid $! absent' - "${WAIT[@]}"
 	sh -c 'true & echo $! >zombie; exec tail -f /dev/null' 3>&- 4>&- &
