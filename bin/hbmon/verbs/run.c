@@ -318,6 +318,11 @@ static enum exit_code run_with_url(const struct run_config *c, char *const *argv
 	return job.code;
 }
 
+static bool has_scheme(const char *text)
+{
+	return text != NULL && strstr(text, "://") != NULL;
+}
+
 /* Find the job's name and key. operand is the NAME before "--", or NULL. */
 static int find_identity(struct run_context *r, const char *operand, struct buf *key,
 			 struct err *err)
@@ -325,12 +330,16 @@ static int find_identity(struct run_context *r, const char *operand, struct buf 
 	const struct run_config *c = r->config;
 	struct local_sender *s = &r->sender;
 	bool needs_default_key = operand != NULL && c->key_file == NULL && !c->is_insecure;
-	char *default_key =
-		needs_default_key ? key_files_locate_job(operand, &s->missing_key) : NULL;
-	int error = key_files_find_sender(needs_default_key ? default_key : c->key_file,
-					  operand != NULL ? operand : c->name, key, &s->hmac,
-					  &s->name, err);
+	const char *name = operand != NULL ? operand : c->name;
+	char *default_key;
+	int error;
 
+	if (has_scheme(c->key_file) || has_scheme(name)) /* the messages below would print it */
+		return err_set_hinted(err, -EINVAL, "a URL is neither a key file nor a job name",
+				      "to report to a ping URL, write --to URL");
+	default_key = needs_default_key ? key_files_locate_job(operand, &s->missing_key) : NULL;
+	error = key_files_find_sender(needs_default_key ? default_key : c->key_file, name, key,
+				      &s->hmac, &s->name, err);
 	mem_free(default_key);
 	if (error < 0)
 		return error;

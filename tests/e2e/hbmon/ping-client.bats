@@ -123,6 +123,10 @@ warns()
 		warns 'the job is not monitored: --to-file' --to-file "$file"
 	done
 	warns 'write --to URL' "http://$server/s3cret"
+	warns 'write --to URL' -k "http://$server/s3cret"
+	make_key key
+	(umask 077 && hbmon key -k key backup >backup.key)
+	warns 'write --to URL' -k backup.key "http://$server/s3cret"
 	echo "monitor = http://$server/s3cret" >holdfast.conf
 	XDG_CONFIG_HOME=$PWD warns 'a ping URL belongs to one job' backup
 }
