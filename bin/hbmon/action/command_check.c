@@ -119,27 +119,25 @@ static struct span first_expansion(const char *command)
 }
 
 /*
- * Return the first word of a command if it is literal. A shell that lacks [[ runs it as a program.
+ * Makes [[ end a shell that lacks it. That shell would look for a program, and take the failure for
+ * a false condition. An alias applies only from the next line on.
  */
-static struct span first_literal(const char *command)
-{
-	struct span rest = span_str(command), word;
-
-	if (span_word(&rest, &word) && span_equal(word, SPAN_LITERAL("[[")))
-		return word;
-	return trust_first_word(command);
-}
+static constexpr char BRACKETS_GUARD[] =
+	"command -v '[[' >/dev/null || { alias '[[=hbmon_brackets'; "
+	"hbmon_brackets() { echo '[[: command not found' >&2; exit 127; }; }\n";
 
 char *command_check_guard_negation(const char *text)
 {
 	const char *start = text + strspn(text, " \t\n");
 	const bool is_negated = start[0] == '!' && (start[1] == ' ' || start[1] == '\t');
-	const struct span literal = is_negated ? first_literal(start + 1) : span_of(NULL, 0);
+	const struct span literal = is_negated ? trust_first_word(start + 1) : span_of(NULL, 0);
 	const struct span word =
 		is_negated && literal.len == 0 ? first_expansion(start + 1) : literal;
 	const char *quote = literal.len > 0 ? "'" : "";
 	struct buf out = BUF_INIT(SIZE_MAX / 2);
 
+	if (strstr(text, "[[") != NULL)
+		buf_add_str(&out, BRACKETS_GUARD);
 	/*
 	 * A literal word contains no quotation mark. A variable, such as $SUDO, may expand to no
 	 * word. The guard shares the text's first line, so that the line numbers in the shell's

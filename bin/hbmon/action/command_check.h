@@ -19,7 +19,8 @@
 
 /*
  * Return a copy of the shell text of a check, which the caller frees. "! PROGRAM" would succeed if
- * the program is missing, so the copy of such a text exits with status 127 in that case.
+ * the program is missing, so the copy of such a text exits with status 127 in that case. So does
+ * a text that runs [[ in a shell that lacks it.
  */
 char *command_check_guard_negation(const char *text);
 

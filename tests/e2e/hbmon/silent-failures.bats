@@ -113,12 +113,16 @@ job()
 	hbmon until -w 60 -c '! is_busy'
 }
 
-@test "checks: a negated [[ fails where the shell lacks it" {
-	local expected=2
+@test "checks: [[ fails where the shell lacks it" {
+	local expected=2 text
 
 	! sh -c '[[ x ]]' 2>/dev/null || expected=0
-	run -"$expected" hbmon probe --once -t 60 'exec:! [[ -e nothing ]]'
-	[ "$expected" -eq 0 ] || assert_output_has '[[: command not found'
+	for text in '! [[ -e nothing ]]' 'true && ! [[ -e nothing ]]' \
+		'if [[ -e nothing ]]; then exit 1; fi' '[[ -e nothing ]] && exit 1; true'; do
+		run -"$expected" hbmon probe --once -t 60 "exec:$text"
+		[ "$expected" -eq 0 ] || assert_output_has '[[: command not found'
+	done
+	hbmon probe --once -t 60 "exec:echo [[ | grep '[[:punct:]]' && bash -c '[[ x ]]'"
 	hbmon until -w 60 -c '! [[ -e nothing ]]'
 }
 
