@@ -246,7 +246,7 @@ static int read_command(struct method *m, const char *command, struct arena *a, 
 			       METHOD_WORDS_MAX);
 	if (words.has_list_operator)
 		return err_set_hinted(err, -EINVAL,
-				      "&& and || need a shell, and no shell runs the command",
+				      "&&, ||, ; and | need a shell, and no shell runs the command",
 				      "put the commands in a script, or write sh -c 'A && B'");
 	for (; m->count < words.count; m->count++)
 		m->words[m->count] = words.items[m->count];

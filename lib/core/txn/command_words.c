@@ -29,6 +29,14 @@ static bool is_escape(const char *at, char quote)
 	return quote == '\0';
 }
 
+/* Return whether a text starts with && or ||, or with a ; or | that a blank follows. */
+static bool is_list_operator(const char *at)
+{
+	if ((*at == '&' || *at == '|') && at[1] == *at)
+		return true;
+	return (*at == ';' || *at == '|') && (at[1] == ' ' || at[1] == '\t');
+}
+
 /* Copy the word at *from to *to, and advance both. Return false if a quote or escape is open. */
 static bool copy_word(const char **from, char **to, bool *has_list_operator)
 {
@@ -45,7 +53,7 @@ static bool copy_word(const char **from, char **to, bool *has_list_operator)
 			quote = *at;
 			continue;
 		}
-		if (quote == '\0' && (*at == '&' || *at == '|') && at[1] == *at)
+		if (quote == '\0' && is_list_operator(at))
 			*has_list_operator = true;
 		if (is_escape(at, quote))
 			at++;

@@ -22,7 +22,7 @@ enum {
 struct command_words {
 	char **items; /* items[0] is the program, which is not empty */
 	size_t count;
-	bool has_list_operator; /* an unquoted && or ||, which has become part of a word */
+	bool has_list_operator; /* an unquoted && or ||, or ; or | before a blank, is in a word */
 };
 
 /*

@@ -190,7 +190,7 @@ check_config()
 		66|rpc.conf:6: [method b]: cannot find the program|[method b]|command = absent
 		64|must not begin with|[method rpc.b]|command = true
 		0|$HOME is passed to|[method b]|command = echo $HOME
-		64|rpc.conf:6: [method b]: && and|[method b]|command = true && false
+		64|rpc.conf:6: [method b]: &&, |[method b]|command = true && false
 		64|need a shell|[method b]|command = echo 'a b'&&false
 		64|need a shell|[method b]|command = false || true
 		0|$HOME is passed to|[method b]|command = echo $HOME a&b
@@ -198,6 +198,13 @@ check_config()
 	configure '[method a]' "command = sh -c 'true && true' \"a||b\" \\&\\&" </dev/null
 	rpc serve --config rpc.conf --check-config
 	run -64 rpc serve --listen unix:socket --method 'a=true && false'
+	for text in 'echo a; false' 'echo a ; false' "echo 'a' | false"; do
+		run -64 rpc serve --check-config --listen unix:socket --method "a=$text"
+		assert_output_has 'need a shell'
+	done
+	for text in 'grep -E a|b' 'find -exec true {} ;' "cut -d ';' -f 1" 'paste -d \| -s'; do
+		rpc serve --check-config --listen unix:socket --method "a=$text"
+	done
 }
 
 @test "methods: root runs nothing that another user can replace" {
