@@ -1,6 +1,7 @@
 # Benchmarks of once each. Sourced by dev/bench/bench, which defines row.
 # shellcheck shell=sh disable=SC2154
 
+limit_rounds 3
 # shellcheck source=/dev/null
 . ./tests/bench/store/servers.sh
 # shellcheck source=/dev/null
@@ -8,7 +9,7 @@
 
 for_tool once
 if [ "$mode" = --write ]; then
-	batch_few=1000 batch_many=20000 batch_done=100000
+	batch_few=1000 batch_many=20000 batch_done=10000
 else
 	batch_few=2 batch_many=8 batch_done=40
 fi
@@ -35,8 +36,15 @@ local_row() {
 
 # joblog_rows COUNT
 joblog_rows() {
-	local_row cpu 3 "$1" 'parallel --joblog --resume' "$with_joblog"
-	local_row wall 2 "$1" 'parallel --joblog --resume' "$with_joblog"
+	local_row wall 3 "$1" 'parallel --joblog --resume' "$with_joblog"
+	same_row cpu 3
+}
+
+# A long list shows whether the cost of an item grows. One round takes more than a minute.
+long_rows() {
+	usual_rounds=$rounds rounds=1 warmups=0 row_runs=1
+	joblog_rows "$batch_many"
+	rounds=$usual_rounds warmups=1 row_runs=$((rounds + warmups))
 }
 
 # skip_row: repeat a batch that is done. parallel gets the log that it would have written.
@@ -59,15 +67,15 @@ skip_row() {
 if uses parallel xargs; then
 	with_joblog="$parallel --joblog $bench_dir/joblog.\$key --resume /bin/echo"
 	joblog_rows "$batch_few"
-	# One round of the long list takes more than a minute.
-	usual_rounds=$rounds usual_warmups=$warmups rounds=1 warmups=0 row_runs=1
-	joblog_rows "$batch_many"
-	rounds=$usual_rounds warmups=$usual_warmups row_runs=$((rounds + warmups))
+	budget long_rows
 	local_row wall - "$batch_few" 'xargs -P' 'xargs -P 4 -n 1 /bin/echo'
+	same_row cpu 0.8
 	skip_row
 	# Starting the servers would make the short run several times longer.
-	if [ "$mode" = --write ] && start_servers postgres; then
-		batch_row wall 5 "$batch_few" PostgreSQL "$empty_url" \
+	if [ "$mode" = --write ] && uses postgres && start_servers postgres; then
+		batch_row wall - "$batch_few" PostgreSQL "$empty_url" \
+			'parallel --joblog --resume' "$with_joblog"
+		budget batch_row wall 5 "$batch_few" PostgreSQL "$empty_url" \
 			'xargs -P with once for each item' \
 			"xargs -P 4 -I {} once -q -s $empty_url \$key/{} -- /bin/echo {}"
 		stop_servers

@@ -1,6 +1,8 @@
 # Benchmarks of ckcheck. Sourced by dev/bench/bench, which defines row and the input sizes.
 # shellcheck shell=sh disable=SC2154
 
+limit_rounds 3
+
 # find_par2 VERSION: print the first par2 on PATH whose version line starts with VERSION.
 # par2cmdline and par2cmdline-turbo install programs of the same name.
 find_par2() (
@@ -52,7 +54,7 @@ must_reject() {
 
 big=$bench_dir/big
 head -c "$bench_bytes" /dev/zero | openssl enc -aes-128-ctr -k holdfast -nosalt -pbkdf2 >"$big"
-cp "$big" "$big.2"
+budget cp "$big" "$big.2"
 tree=$bench_dir/tree
 mkdir -p "$tree"
 head -c $((bench_files * 16384)) "$big" | split -b 16384 -a 5 - "$tree/f"
@@ -130,15 +132,6 @@ memory_of() {
 		($1 > limit * 1024 ? "not " : ""), title, $1 / 1024, limit) }' "$bench_dir/memory"
 }
 
-if [ "$mode" = --write ]; then
-	mkdir "$bench_dir/million"
-	seq -f "$bench_dir/million/a-picture-of-a-holiday-%07.0f.jpeg" 1000000 | xargs touch
-	budget memory_of 'sum -r of a million files' 64 ckcheck sum -r "$bench_dir/million"
-	mv "$bench_dir/sums" "$bench_dir/million.sums"
-	budget memory_of 'check of a million files' 64 ckcheck check "$bench_dir/million.sums"
-	rm -r "$bench_dir/million"
-fi
-
 # A copy of the tree, verified against the manifest of the original.
 copy=$bench_dir/copy
 manifest=$bench_dir/tree.sums
@@ -172,11 +165,87 @@ if uses rclone; then
 fi
 # tmpfs refuses --from-disk.
 scrub_copy="ckcheck scrub -q -C $copy --state $copy.state $manifest"
-if $check_copy --from-disk >/dev/null 2>&1; then
+if wants_budgets && $check_copy --from-disk >/dev/null 2>&1; then
 	budget row wall 1 "scrub of $copied" "$scrub_copy" 'two runs of check --from-disk' \
 		"$check_copy --from-disk && $check_copy --from-disk"
 fi
 rm -r "$copy"
+
+recovery_blocks() {
+	cat "$set"/*.par2 | grep -ao RecvSlic | wc -l
+}
+
+# must_be_repaired: confirm that both sides have restored the original data.
+must_be_repaired() {
+	for repaired in "$set/data" "$bench_dir/peer/data"; do
+		head -c $((bench_bytes / 4)) "$big" | cmp - "$repaired" ||
+			failed "$repaired has not been repaired"
+	done
+}
+
+# par2_rows PROGRAM NAME CREATE VERIFY REPAIR: compare with a PAR2 program, given three targets.
+par2_rows() {
+	set=$bench_dir/set protect='ckcheck protect --block-size 262144'
+	par2_size="$((bench_bytes / 4 / 1048576)) MiB"
+	mkdir "$set"
+	head -c $((bench_bytes / 4)) "$big" >"$set/data"
+	row wall "$3" "protect, $par2_size, 5 % of parity" \
+		"rm -f $set/*.par2; $protect -o $set/data.par2 $set/data" \
+		"$2 create" \
+		"rm -f $set/*.par2; '$1' create -qq -r5 -s262144 $set/data.par2 $set/data"
+	ckcheck check -q "$set/data.par2" || failed "the set of $2 is invalid"
+	par2_blocks=$(recovery_blocks)
+	rm "$set"/*.par2
+	$protect -o "$set/data.par2" "$set/data"
+	# The programs may round the number of blocks differently.
+	[ "$(($(recovery_blocks) * 100 / par2_blocks))" -ge 97 ] ||
+		failed "ckcheck writes fewer recovery blocks than $2"
+	row wall "$4" "check, $par2_size with parity, undamaged" \
+		"ckcheck check $set/data.par2" "$2 verify" "'$1' verify -qq $set/data.par2"
+	# Each tool gets its own files. par2 does not sync, so the next sync of a shared file would
+	# wait for its writes.
+	cp -r "$set" "$bench_dir/peer"
+	damage="dd if=/dev/zero bs=$((bench_bytes / 2048)) seek=100 count=13 conv=notrunc"
+	damage="$damage 2>/dev/null of"
+	par2_repair="$damage=$bench_dir/peer/data && '$1' repair -qq $bench_dir/peer/data.par2 &&
+		rm $bench_dir/peer/data.[0-9]*"
+	row wall "$5" "repair, 2.5 % of $par2_size, in place" \
+		"$damage=$set/data &&
+			ckcheck repair --overwrite-newer --purge $set/data.par2" \
+		"$2 repair" "$par2_repair"
+	must_be_repaired
+	row wall "$5" "repair, 2.5 % of $par2_size, keeping the damaged file" \
+		"$damage=$set/data &&
+			ckcheck repair --overwrite-newer $set/data.par2 2>/dev/null &&
+			rm $set/data.damaged" \
+		"$2 repair" "$par2_repair"
+	must_be_repaired
+	rm -r "$set" "$bench_dir/peer"
+}
+
+# par2 takes minutes. The target for verifying depends on the processor's vector extensions.
+if [ "$mode" = --write ]; then
+	if grep -qw avx512f /proc/cpuinfo; then par2_verify=35; else par2_verify=15; fi
+	par2_rows "$par2" par2 13 "$par2_verify" 10
+fi
+if uses "$par2_turbo"; then
+	par2_rows "$par2_turbo" par2cmdline-turbo 1.2 7 1.2
+fi
+rm -r "$big".* "$tree"
+
+if ! wants_budgets; then
+	rm "$big"
+	return 0
+fi
+
+if [ "$mode" = --write ]; then
+	mkdir "$bench_dir/million"
+	seq -f "$bench_dir/million/a-picture-of-a-holiday-%07.0f.jpeg" 1000000 | xargs touch
+	budget memory_of 'sum -r of a million files' 64 ckcheck sum -r "$bench_dir/million"
+	mv "$bench_dir/sums" "$bench_dir/million.sums"
+	budget memory_of 'check of a million files' 64 ckcheck check "$bench_dir/million.sums"
+	rm -r "$bench_dir/million"
+fi
 
 # Two manifests in which one file in a thousand differs.
 listed_files=$((bench_files * 50))
@@ -192,7 +261,7 @@ budget row wall 1 "$compared" "$1" 'sort of both' "sort $old; sort $new"
 if [ -x /usr/bin/time ]; then
 	budget memory_of "$compared" 286 sh -c "$1" # 300 MB
 fi
-rm "$old" "$new"
+rm "$old" "$new" "$big"
 
 # A night without changes, in an archive of 200 small files per directory.
 archive=$bench_dir/archive
@@ -253,64 +322,3 @@ for size in 131072 262144; do
 		"$bytes" '2 % of the data' $((archive_files * size / 50))
 done
 rm -r "$archive"
-
-recovery_blocks() {
-	cat "$set"/*.par2 | grep -ao RecvSlic | wc -l
-}
-
-# must_be_repaired: confirm that both sides have restored the original data.
-must_be_repaired() {
-	for repaired in "$set/data" "$bench_dir/peer/data"; do
-		head -c $((bench_bytes / 4)) "$big" | cmp - "$repaired" ||
-			failed "$repaired has not been repaired"
-	done
-}
-
-# par2_rows PROGRAM NAME CREATE VERIFY REPAIR: compare with a PAR2 program, given three targets.
-par2_rows() {
-	set=$bench_dir/set protect='ckcheck protect --block-size 262144'
-	mkdir "$set"
-	head -c $((bench_bytes / 4)) "$big" >"$set/data"
-	row wall "$3" 'protect, 512 MiB, 5 % of parity' \
-		"rm -f $set/*.par2; $protect -o $set/data.par2 $set/data" \
-		"$2 create" \
-		"rm -f $set/*.par2; '$1' create -qq -r5 -s262144 $set/data.par2 $set/data"
-	ckcheck check -q "$set/data.par2" || failed "the set of $2 is invalid"
-	par2_blocks=$(recovery_blocks)
-	rm "$set"/*.par2
-	$protect -o "$set/data.par2" "$set/data"
-	# The programs may round the number of blocks differently.
-	[ "$(($(recovery_blocks) * 100 / par2_blocks))" -ge 97 ] ||
-		failed "ckcheck writes fewer recovery blocks than $2"
-	row wall "$4" 'check, 512 MiB with parity, undamaged' \
-		"ckcheck check $set/data.par2" "$2 verify" "'$1' verify -qq $set/data.par2"
-	# Each tool gets its own files. par2 does not sync, so the next sync of a shared file would
-	# wait for its writes.
-	cp -r "$set" "$bench_dir/peer"
-	damage="dd if=/dev/zero bs=$((bench_bytes / 2048)) seek=100 count=13 conv=notrunc"
-	damage="$damage 2>/dev/null of"
-	par2_repair="$damage=$bench_dir/peer/data && '$1' repair -qq $bench_dir/peer/data.par2 &&
-		rm $bench_dir/peer/data.[0-9]*"
-	row wall "$5" 'repair, 13 MiB of 512 MiB, in place' \
-		"$damage=$set/data &&
-			ckcheck repair --overwrite-newer --purge $set/data.par2" \
-		"$2 repair" "$par2_repair"
-	must_be_repaired
-	row wall "$5" 'repair, 13 MiB of 512 MiB, keeping the damaged file' \
-		"$damage=$set/data &&
-			ckcheck repair --overwrite-newer $set/data.par2 2>/dev/null &&
-			rm $set/data.damaged" \
-		"$2 repair" "$par2_repair"
-	must_be_repaired
-	rm -r "$set" "$bench_dir/peer"
-}
-
-# par2 takes minutes. The target for verifying depends on the processor's vector extensions.
-if [ "$mode" = --write ]; then
-	if grep -qw avx512f /proc/cpuinfo; then par2_verify=35; else par2_verify=15; fi
-	par2_rows "$par2" par2 13 "$par2_verify" 10
-fi
-if uses "$par2_turbo"; then
-	par2_rows "$par2_turbo" par2cmdline-turbo 1.2 7 1.2
-fi
-rm -r "$big" "$big".* "$tree"

@@ -32,7 +32,7 @@ lease_row() {
 }
 
 for_tool dlock
-lease_calls=20
+lease_calls=10
 [ "$mode" = --write ] || lease_calls=2
 if [ "$mode" != --write ] && [ -z "${KUBERNETES_BIN:-}" ]; then
 	unavailable 'KUBERNETES_BIN is not set' || :

@@ -1,6 +1,6 @@
 # Benchmarks of dlock. Sourced by dev/bench/bench, which defines row. On one host, the peer is
-# flock(1). On a three-member store, it is etcdctl lock. Handover and takeover from a dead holder
-# are compared with fixed limits.
+# flock(1). On PostgreSQL, it is an advisory lock that psql holds. On a three-member store, it is
+# etcdctl lock. Handover and takeover from a dead holder are compared with fixed limits.
 # shellcheck shell=sh disable=SC2154
 
 # shellcheck source=/dev/null
@@ -9,6 +9,8 @@
 . ./tests/bench/store/tally.sh
 # shellcheck source=/dev/null
 . ./tests/bench/store/handover.sh
+# shellcheck source=/dev/null
+. ./tests/bench/store/servers.sh
 
 # Kill all processes of the holder together, and measure how long the next waiter needs.
 measure_takeover() {
@@ -37,7 +39,19 @@ if uses flock; then
 	row wall - "$lock_calls commands under dlock, on one host" \
 		"$(repeated "$lock_calls" "dlock -s local:$bench_dir/lock.db bench -- $our_job")" \
 		flock "$(repeated "$lock_calls" "flock $bench_dir/lock $peer_job")"
+	same_row cpu 0.33
 	expect_jobs "$((row_runs * lock_calls))"
+fi
+
+if uses postgres psql && start_servers postgres; then
+	printf '%s\n' "SELECT pg_advisory_lock(hashtext('bench'));" "\\! $peer_job" \
+		>"$bench_dir/lock.sql"
+	row wall - "$lock_calls commands under dlock, on PostgreSQL" \
+		"$(repeated "$lock_calls" "dlock -s $empty_url bench -- $our_job")" \
+		'psql with an advisory lock' \
+		"$(repeated "$lock_calls" "$(psql_script "$bench_dir/lock.sql")")"
+	expect_jobs "$((row_runs * lock_calls))"
+	stop_servers
 fi
 
 if uses_etcd; then
@@ -57,7 +71,7 @@ if uses_etcd; then
 	else
 		unavailable 'a store does not respond' || :
 	fi
-	if [ -n "${lock_url:-}" ] && [ "$mode" = --write ]; then
+	if [ -n "${lock_url:-}" ] && [ "$mode" = --write ] && wants_budgets; then
 		put_us=$(paxosctl bench put -s "$lock_url" --clients 1 --count 1000 |
 			awk -F '\t' '$1 == "p50_us" { print $2 }')
 		: >"$bench_dir/times"

@@ -67,13 +67,13 @@ fetch_memory()
 
 for_tool ckcheck
 fetch_dir=$bench_dir/fetch fetch_address=127.0.0.1:$("${measure%/*}/free_port")
-fetch_files=$((bench_files / 2)) fetch_mib=$((bench_bytes / 4 / 1048576))
+fetch_files=$((bench_files / 4)) fetch_mib=$((bench_bytes / 4 / 1048576))
 mkdir "$fetch_dir"
 (cd "$fetch_dir" && fetch_prepare && nginx -p . -c nginx.conf)
 fetch_rows small 1 "fetch, $fetch_files files of 4 KiB from nginx"
 fetch_rows large 1.5 "fetch, one file of $fetch_mib MiB from nginx"
 kill "$(cat "$fetch_dir/nginx.pid")"
-fetch_memory $((bench_keys / 10))
+budget fetch_memory $((bench_keys / 10))
 
 cp -a "$fetch_dir/small" "$fetch_dir/copy"
 # diff always reads from the disk, so rsync starts with a cold page cache too.

@@ -1,6 +1,7 @@
 # Benchmarks of paxosd's gRPC API. Sourced by dev/bench/bench.
 # shellcheck shell=sh disable=SC2154
 
+limit_rounds 3
 # shellcheck source=/dev/null
 . ./tests/bench/store/against-etcd.sh
 
@@ -85,7 +86,7 @@ measure_grpc_store() {
 		measure_calls put256 Put 256 && measure_calls get64 Range 64 &&
 		measure_calls put-shared Put 2 32 && measure_calls get-shared Range 2 32 &&
 		measure_watchers &&
-		{ [ "$2" -lt "$grpc_rounds" ] || measure_pages; }
+		{ [ "$2" -lt "$rounds" ] || measure_pages; }
 }
 
 grpc_rows() {
@@ -109,13 +110,12 @@ grpc_rows() {
 
 # Alternate between the stores, so that a slowdown of the machine affects both.
 measure_grpc() {
-	grpc_rounds=3 watchers=10000 watched_puts=40 page_keys=150000 connections=1000
-	[ "$mode" = --write ] ||
-		grpc_rounds=1 watchers=200 watched_puts=3 page_keys=600 connections=100
+	watchers=10000 watched_puts=40 page_keys=50000 connections=1000
+	[ "$mode" = --write ] || watchers=200 watched_puts=3 page_keys=600 connections=100
 	# The framed requests. Both name the key "key", and the put has a value of 256 bytes.
 	printf '\0\0\0\1\10\12\3key\22\200\2%0256d' 0 >"$bench_dir/Put"
 	printf '\0\0\0\0\5\12\3key' >"$bench_dir/Range"
-	for round in $(seq "$grpc_rounds"); do
+	for round in $(seq "$rounds"); do
 		for one in etcd paxos; do
 			if ! measure_grpc_store "$one" "$round"; then
 				failed "gRPC: a request to $one has failed"

@@ -105,8 +105,8 @@ if uses nginx curl && { unshare -n ip link add type veth 2>/dev/null ||
 		if uses wait-for-it; then
 			live_open_port
 		fi
-		live_silent_round
-		live_controller
+		budget live_silent_round
+		budget live_controller
 	fi
 	kill "$live_nginx" || failed 'nginx has exited'
 	wait "$live_nginx" || :

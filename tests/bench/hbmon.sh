@@ -3,6 +3,7 @@
 # Each program records its own time of detection.
 # shellcheck shell=sh disable=SC2154,SC2016
 
+limit_rounds 3
 hbmon_helpers=${HOLDFAST_BUILD:-build/release}/tests/lib
 hbmon_dir=$bench_dir/hbmon
 mkdir "$hbmon_dir"
@@ -211,7 +212,7 @@ cost_per_check() {
 	memory "$2" >"$hbmon_dir/$1.memory"
 }
 
-# Both programs check 1,000 URLs of one server every 10 seconds, for 40 seconds. curl stands in for
+# Both programs check 1,000 URLs of one server every 10 seconds, for 20 seconds. curl stands in for
 # the Prometheus server that blackbox_exporter needs, and its cost is not counted.
 compare_probes() {
 	start_web_server
@@ -231,12 +232,12 @@ compare_probes() {
 	hbmon_our_start=$(cpu_us "$hbmon_pid")
 	hbmon_peer_start=$(cpu_us "$hbmon_blackbox")
 	hbmon_probe="http://$hbmon_box/probe?module=http_2xx&target=$hbmon_web"
-	for _ in 1 2 3 4; do
+	for _ in 1 2; do
 		curl -sf --rate 100/s "$hbmon_probe/peer/[1-$hbmon_urls]"
 	done | grep -c '^probe_success 1' >"$hbmon_dir/passed" || :
 	wait_until has "$hbmon_urls" grep -c '	up	unknown' "$hbmon_dir/events"
-	if has "$((4 * hbmon_urls))" cat "$hbmon_dir/passed" &&
-		has "$((4 * hbmon_urls))" grep -c ^/peer/ "$hbmon_dir/requests" &&
+	if has "$((2 * hbmon_urls))" cat "$hbmon_dir/passed" &&
+		has "$((2 * hbmon_urls))" grep -c ^/peer/ "$hbmon_dir/requests" &&
 		! grep -q '	down	' "$hbmon_dir/events"; then
 		cost_per_check ours "$hbmon_pid" "$hbmon_our_start"
 		cost_per_check peer "$hbmon_blackbox" "$hbmon_peer_start"
@@ -251,26 +252,31 @@ compare_probes() {
 	wait "$hbmon_pid" || :
 }
 
+limit_rows() {
+	cp "$hbmon_dir/killed" "$hbmon_dir/ours"
+	echo 0.05 >"$hbmon_dir/peer"
+	compared "$hbmon_kill" 'a limit of 50 ms' wall 1
+	"$hbmon_helpers/beat_cost" | tee "$hbmon_dir/cost" | cut -f 1 >"$hbmon_dir/ours"
+	echo 1 >"$hbmon_dir/peer"
+	compared 'verifying an authenticated heartbeat' 'a limit of 1 us' cpu-us 1
+	cut -f 2 "$hbmon_dir/cost" >"$hbmon_dir/ours"
+	echo 2 >"$hbmon_dir/peer"
+	compared 'verifying a heartbeat without SHA instructions' 'a limit of 2 us' cpu-us 1
+	# Each sender needs two descriptors, and the limit is usually 20,000.
+	hbmon_count=$((bench_files * 9 / 20))
+	memory_of "$hbmon_count"
+	echo 512 >"$hbmon_dir/peer"
+	compared "memory of each of $hbmon_count connected senders" 'a limit of 512 bytes' bytes 1
+}
+
 hbmon_kill='time to report kill -9 of a sender'
 start_monitor kill
 memory "$hbmon_pid" >"$hbmon_dir/memory"
 kill_senders
-cp "$hbmon_dir/ours" "$hbmon_dir/killed"
-echo 0.05 >"$hbmon_dir/peer"
-budget compared "$hbmon_kill" 'a limit of 50 ms' wall 1
+mv "$hbmon_dir/ours" "$hbmon_dir/killed"
 kill "$hbmon_pid"
 wait "$hbmon_pid" || :
-"$hbmon_helpers/beat_cost" | tee "$hbmon_dir/cost" | cut -f 1 >"$hbmon_dir/ours"
-echo 1 >"$hbmon_dir/peer"
-budget compared 'verifying an authenticated heartbeat' 'a limit of 1 us' cpu-us 1
-cut -f 2 "$hbmon_dir/cost" >"$hbmon_dir/ours"
-echo 2 >"$hbmon_dir/peer"
-budget compared 'verifying a heartbeat without SHA instructions' 'a limit of 2 us' cpu-us 1
-
-hbmon_count=$((bench_files * 9 / 20)) # two descriptors each, and the limit is usually 20,000
-memory_of "$hbmon_count"
-echo 512 >"$hbmon_dir/peer"
-budget compared "memory of each of $hbmon_count connected senders" 'a limit of 512 bytes' bytes 1
+budget limit_rows
 if uses prometheus-blackbox-exporter nginx; then
 	compare_probes
 fi

@@ -3,6 +3,7 @@
 # attack.
 # shellcheck shell=sh disable=SC2154
 
+wants_budgets || return 0
 # shellcheck source=/dev/null
 . ./tests/bench/store/handover.sh
 

@@ -22,12 +22,14 @@ kubernetes_row() {
 		}' "$bench_dir/kubernetes"
 }
 
+limit_rounds 3
 for_tool paxosd
 if [ "$mode" != --write ]; then
 	echo 'ok - the pause in Kubernetes writes # SKIP it needs downloads and has no small size'
 elif [ -z "${KUBERNETES_BIN:-}" ] && ! command -v micromamba >/dev/null; then
 	failed 'the pause in Kubernetes writes: set KUBERNETES_BIN or install micromamba'
-elif uses_etcd && tests/system/kubernetes pause >"$bench_dir/kubernetes"; then
+elif uses_etcd &&
+	KUBERNETES_KILLS=$rounds tests/system/kubernetes pause >"$bench_dir/kubernetes"; then
 	kubernetes_kills="worst of $(grep -c '^paxosd' "$bench_dir/kubernetes") kills of the leader"
 	kubernetes_kills="$kubernetes_kills, with a write every 25 ms"
 	kubernetes_row "longest pause in Kubernetes writes, $kubernetes_kills" 2 3

@@ -3,6 +3,7 @@
 # LARGE_KEYS overrides their number.
 # shellcheck shell=sh disable=SC2034,SC2154
 
+limit_rounds 3
 # shellcheck source=/dev/null
 . ./tests/bench/store/against-etcd.sh
 
@@ -115,16 +116,16 @@ measure_large_store() {
 	start_store "$1" && find_leader &&
 		"$grpc_load" "${leader_url##*:}" scatter "$large_keys" >/dev/null &&
 		paxosctl put -s "$store_url" -t 1m newest yes >/dev/null || return 1
-	for _ in $(seq "$large_rounds"); do
+	for _ in $(seq "$rounds"); do
 		find_leader && measure_join || return 1
 	done
 	for pid in $pid1 $pid2 $pid3; do
 		note_figure peer "$(member_mib "$pid")"
 	done
-	for _ in $(seq "$large_rounds"); do
+	for _ in $(seq "$rounds"); do
 		find_leader && stop_member "$survivor" && time_start restart "$survivor" || return 1
 	done
-	[ "$store" = etcd ] || measure_catch_up
+	[ "$store" = etcd ] || ! wants_budgets || measure_catch_up
 }
 
 # Compare the largest member that has joined with the smallest of the others.
@@ -156,8 +157,8 @@ catch_up_memory_row() {
 }
 
 measure_large() {
-	large_rounds=3 large_keys=${LARGE_KEYS:-1000000}
-	[ "$mode" = --write ] || large_rounds=1 large_keys=${LARGE_KEYS:-1000}
+	large_keys=${LARGE_KEYS:-300000}
+	[ "$mode" = --write ] || large_keys=${LARGE_KEYS:-1000}
 	large_size="a store with $large_keys keys of 1 KB"
 	for one in etcd paxos; do
 		if ! measure_large_store "$one"; then

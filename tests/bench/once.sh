@@ -45,6 +45,7 @@ if uses flock; then
 	once_store=local:$bench_dir/once.db
 	# shellcheck disable=SC2016 # expanded in each round
 	marker_row 'first runs of once' '$key.$i'
+	same_row cpu 0.4
 	expect_jobs "$((row_runs * once_calls))"
 	# shellcheck disable=SC2016 # expanded in each round
 	marker_row 'first runs of once with --no-sync' '$key.$i' --no-sync
@@ -52,6 +53,39 @@ if uses flock; then
 	durable_row
 	marker_row 'runs of once with a stored result' known # the warm-up stores it
 	expect_jobs 1
+fi
+
+# The peer commits a claim and a result to a table, as once does. It does not keep the output.
+postgres_rows() {
+	once_sql=$bench_dir/once.sql
+	psql -Xq -d "$empty_url" -c 'CREATE TABLE runs (key text PRIMARY KEY, is_done boolean)'
+	cat >"$once_sql" <<-END
+		WITH claim AS (INSERT INTO runs VALUES (:'key', false)
+			ON CONFLICT DO NOTHING RETURNING key)
+		SELECT count(*) AS is_new FROM claim \gset
+		\if :is_new
+		\! $peer_job
+		UPDATE runs SET is_done = true WHERE key = :'key';
+		\endif
+	END
+	# shellcheck disable=SC2016 # expanded in each round
+	table_row 'first runs of once' '$key.$i'
+	expect_jobs "$((row_runs * once_calls))"
+	table_row 'runs of once with a stored result' known
+	expect_jobs 1
+}
+
+# table_row TITLE KEY
+table_row() {
+	row wall - "$once_calls $1, on PostgreSQL" \
+		"$new_key; $(repeated "$once_calls" "once -q -s $empty_url $2 -- $our_job")" \
+		'psql with a table of runs' \
+		"$new_key; $(repeated "$once_calls" "$(psql_script "$once_sql") -v key=$2")"
+}
+
+if uses postgres psql && start_servers postgres; then
+	postgres_rows
+	stop_servers
 fi
 
 # step_row NAME URL: a step may cost 20 % more than a plain call, including its share of the run.
@@ -102,6 +136,7 @@ server_rows() {
 	stop_servers
 }
 
+wants_budgets || return 0
 step_row 'local:' "local:$bench_dir/steps.db"
 resume_row 'local:' "local:$bench_dir/resume.db" "$once_finished"
 # Starting the servers would make the short run several times longer.

@@ -46,6 +46,7 @@ mkdir "$one_dir"
 (cd "$one_dir" && export HOLDFAST_SOURCE && one_prepare && nginx -p . -c nginx.conf)
 
 one_sum_row "$one_sums sums of one file of 4 KiB" ''
+same_row cpu 0.65
 one_sum_row "$one_sums sums of one file of 4 KiB, without SHA extensions" \
 	'export HOLDFAST_CPU=generic;'
 

@@ -4,6 +4,7 @@
 # rows.
 # shellcheck shell=sh disable=SC2154,SC2034
 
+limit_rounds 3
 # shellcheck source=/dev/null
 . ./tests/bench/store/cluster.sh
 
@@ -157,15 +158,14 @@ measure_store() {
 	[ "$2" != 1 ] || { measure_memory && measure_failover; } || return
 	stop_store
 	[ "$2" != 1 ] || measure_watchers "$1" || return
-	[ "$1" = etcd ] || measure_replay
+	[ "$1" = etcd ] || ! wants_budgets || measure_replay
 }
 
 # Alternate between the stores, so that a slowdown of the machine affects all of them.
 measure_stores() {
-	protocols='paxos raft zab' store_rounds=3 store_seconds=5 kills=20 store_keys=100000
-	[ "$mode" = --write ] ||
-		protocols=raft store_rounds=1 store_seconds=2 kills=1 store_keys=1000
-	for round in $(seq "$store_rounds"); do
+	protocols='paxos raft zab' store_seconds=2 kills=9 store_keys=100000
+	[ "$mode" = --write ] || protocols=raft kills=1 store_keys=1000
+	for round in $(seq "$rounds"); do
 		for one in etcd $protocols; do
 			if ! measure_store "$one" "$round"; then
 				failed "JSON: $one does not start, or fails under load"

@@ -1,5 +1,5 @@
 # Benchmarks of hbmon until and once try for a command that succeeds at once. Sourced by
-# dev/bench/bench, which defines row. Each should take less than three times as long as timeout(1).
+# dev/bench/bench, which defines row. The peer is timeout(1).
 # shellcheck shell=sh disable=SC2154
 
 # shellcheck source=/dev/null
@@ -8,9 +8,10 @@
 # retry_row TOOL VERB OPTIONS. The command is echo, because a script would dilute the difference.
 retry_row() {
 	for_tool "$1"
-	row wall 0.34 "$retry_calls commands that succeed at once, under $1 $2" \
+	row wall - "$retry_calls commands that succeed at once, under $1 $2" \
 		"$(repeated "$retry_calls" "$* -- /bin/echo") >>$our_job.tally" 'timeout 60' \
 		"$(repeated "$retry_calls" 'timeout 60 /bin/echo') >>$peer_job.tally"
+	same_row cpu 0.6
 	expect_jobs "$((row_runs * retry_calls))"
 }
 

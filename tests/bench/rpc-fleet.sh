@@ -3,6 +3,7 @@
 # the client. Both clients call 32 hosts at a time, over encrypted connections.
 # shellcheck shell=sh disable=SC2154,SC2034
 
+limit_rounds 3
 # shellcheck source=/dev/null
 . ./tests/bench/rpc/ssh.sh
 
@@ -86,5 +87,5 @@ if ! unshare -n ip link set lo up 2>/dev/null; then
 	unavailable 'it needs root and ip' || :
 elif uses parallel-ssh ssh sshd; then
 	for_tool rpc
-	compare_with_pssh "$((bench_files / 100))"
+	if [ "$mode" = --write ]; then compare_with_pssh 50; else compare_with_pssh 2; fi
 fi

@@ -105,11 +105,29 @@ await_hooks() {
 		"http://127.0.0.1:$1/livez" || failed 'starting a webhook server'
 }
 
-# compare_hook_time TITLE
+# tree_ticks PID: print the CPU time of a process and all its descendants, including finished ones.
+tree_ticks() (
+	ticks=$(sed 's/.*) //' "/proc/$1/stat" | awk '{ print $12 + $13 + $14 + $15 }')
+	for child in $(pgrep -P "$1"); do
+		ticks=$((ticks + $(tree_ticks "$child")))
+	done
+	echo "$ticks"
+)
+
+# compare_hook_time TITLE CPU-CLAIM: add a row for the time, and one for the CPU time that the
+# servers and their commands use in an average run.
 compare_hook_time() {
 	prepare_hooks "$((rounds + 1))" "$hooks_count"
+	hooks_ticks="$(tree_ticks "$hooks_ours") $(tree_ticks "$hooks_peer")"
 	row wall 1 "$1" "sh $hooks_dir/send $hooks_our_port $hooks_count" \
 		adnanh/webhook "sh $hooks_dir/send $hooks_peer_port $hooks_count"
+	measurement=$(echo "$hooks_ticks $(tree_ticks "$hooks_ours") $(tree_ticks "$hooks_peer")" |
+		awk -v ticks="$(($(getconf CLK_TCK) * (rounds + 1)))" '{
+			ours = ($3 > $1 ? $3 - $1 : 1) / ticks
+			peer = ($4 - $2) / ticks
+			printf "- - %.4f %.4f - %.2f 0\n", ours, peer, peer / ours
+		}')
+	same_row cpu "$2"
 }
 
 if uses webhook; then
@@ -130,15 +148,15 @@ if uses webhook; then
 	# RSS counts the pages that our two processes share twice, and PSS divides them.
 	compare_hook_memory Rss 3 'resident memory of an idle webhook server'
 	compare_hook_memory Pss 3 'proportional memory (PSS) of an idle webhook server'
-	hooks_count=$((bench_files / 4))
-	hooks_title="$hooks_count signed webhooks, answered with the output of their command"
-	compare_hook_time "$hooks_title, with sync = yes (the peer flushes no files)"
+	hooks_count=$((bench_files / 20))
+	hooks_title="$hooks_count signed webhooks"
+	compare_hook_time "$hooks_title, with sync = yes" 0.8
 	kill "$hooks_ours"
 	wait "$hooks_ours" || :
 	echo 'sync = no' >>"$hooks_dir/rpc.conf"
 	start_our_hooks
 	await_hooks "$hooks_our_port"
-	compare_hook_time "$hooks_title, with sync = no"
+	compare_hook_time "$hooks_title, with sync = no" -
 	kill "$hooks_ours" "$hooks_peer"
 	wait "$hooks_ours" "$hooks_peer" 2>/dev/null || :
 	rm -r "$hooks_dir"

@@ -2,6 +2,7 @@
 # and streams with socat(1). All TCP connections are encrypted.
 # shellcheck shell=sh disable=SC2154,SC2034
 
+limit_rounds 3
 # shellcheck source=/dev/null
 . ./tests/bench/rpc/ssh.sh
 
@@ -69,7 +70,7 @@ rpc serve -l "$rpc_address" -l "unix:$bench_dir/rpc" -k "$bench_dir/rpc.key" -m 
 rpc_pids=$!
 read -r _ <"$bench_dir/rpc.ready"
 
-rpc_calls=20
+rpc_calls=10
 [ "$mode" = --write ] || rpc_calls=1
 if uses ssh sshd; then
 	compare_with_ssh "$rpc_calls encrypted calls of /bin/true" \

@@ -18,6 +18,7 @@
 for_tool once
 free_port=${HOLDFAST_BUILD:-build/release}/tests/lib/free_port
 book_dir=$bench_dir/workflows book_steps=100 engine_pids=''
+[ "$mode" = --write ] || book_steps=3
 
 # Set engines to the directory of the peers, and record their versions.
 uses_engines() {

@@ -30,7 +30,7 @@ small_row()
 }
 
 for_tool ckcheck
-small_dir=$bench_dir/small-files small_files=$((bench_files / 2))
+small_dir=$bench_dir/small-files small_files=$((bench_files / 4))
 mkdir "$small_dir"
 (cd "$small_dir" && small_prepare)
 warmups=0 # the files are already cached
@@ -44,7 +44,8 @@ head -c $((small_files * 4096 / 5)) /dev/urandom | split -a 4 -b 4096 - "$small_
 small_slow="cd $small_dir && export LD_PRELOAD=\$PWD/delay.so SLOW_REQUEST_MS=20"
 row wall 0.33 "sum, $((small_files / 5)) files of 4 KiB with 20 ms for each read" \
 	"$small_slow && ckcheck sum -r share >ours" 'xargs -P16 sha256sum' \
-	"$small_slow && find share -type f | xargs -P16 -n $((small_files / 80)) sha256sum >peer"
+	"$small_slow && find share -type f |
+		xargs -P16 -n $((small_files / 80 + 1)) sha256sum >peer"
 must_equal 'the checksums' "$(sort "$small_dir/ours")" "$(sort "$small_dir/peer")"
 warmups=1
 rm -rf "$small_dir"

@@ -26,7 +26,7 @@ static_row()
 
 for_tool hbmon
 static_dir=$bench_dir/static static_address=127.0.0.1:$("${measure%/*}/free_port")
-static_checks=$((bench_files / 100))
+static_checks=$((bench_files / 200))
 mkdir "$static_dir"
 tar -xf "$static_archive" -C "$static_dir" --strip-components=1
 cat >"$static_dir/nginx.conf" <<END

@@ -3,6 +3,7 @@
 # call of that database's own client.
 # shellcheck shell=sh disable=SC2154
 
+wants_budgets || return 0
 # shellcheck source=/dev/null
 . ./tests/bench/store/handover.sh
 # shellcheck source=/dev/null

@@ -3,6 +3,7 @@
 # wrk cannot present a certificate, so only the row for dlock uses mutual TLS.
 # shellcheck shell=sh disable=SC2154,SC2034
 
+limit_rounds 3
 # shellcheck source=/dev/null
 . ./tests/bench/store/cluster.sh
 
@@ -71,11 +72,11 @@ tls_row() {
 
 # Alternate between the stores, so that a slowdown of the machine affects all of them.
 tls_store_rows() {
-	tls_seconds=5 tls_connections=900
+	tls_seconds=3 tls_connections=900
 	[ "$mode" = --write ] || tls_seconds=2 tls_connections=50
 	for _ in $(seq "$rounds"); do
-		if ! { measure_tls plain paxos && measure_tls ours paxos tls &&
-			measure_tls etcd etcd tls; }; then
+		if ! { { ! wants_budgets || measure_tls plain paxos; } &&
+			measure_tls ours paxos tls && measure_tls etcd etcd tls; }; then
 			failed "TLS: $store does not start, or fails under load"
 			return
 		fi

@@ -3,6 +3,7 @@
 # together span more than one of those intervals.
 # shellcheck shell=sh disable=SC2154
 
+wants_budgets || return 0
 log_age=100000 log_calls=300
 [ "$mode" = --write ] || log_age=40 log_calls=2
 for_tool tpc-coord
@@ -27,7 +28,7 @@ if uses mariadbd postgres; then
 
 	log_run="tpc-coord run --id \$round-\$i $log_dir/plan --log $log_dir"
 	log_round="round=\$(date +%s%N);"
-	row cpu 0.4 "$log_calls named transactions in a log that has had $log_age" \
+	budget row cpu 0.4 "$log_calls named transactions in a log that has had $log_age" \
 		"$log_round $(repeated "$log_calls" "$log_run/old")" 'the same in a new log' \
 		"$log_round $(repeated "$log_calls" "$log_run/new")" "rm -rf $log_dir/new"
 	must_equal 'the committed rows' $((log_age + 2 * log_calls * (rounds + 1))) \

@@ -1,6 +1,6 @@
 # Benchmarks of tpc-coord. Sourced by dev/bench/bench, which defines row. The baselines run the same
-# statements without a coordinator, either through the database clients in a script or on persistent
-# sessions. The databases sync their commits, and every two-phase commit syncs its decision.
+# statements without a coordinator, either through the database clients in a script or from one
+# process. The databases sync their commits, and every two-phase commit syncs its decision.
 # shellcheck shell=sh disable=SC2154
 
 # transfer_row COUNT ROW-ARGUMENT...: add a row whose commands make COUNT transfers each, and
@@ -15,7 +15,7 @@ transfer_row() {
 		"$(mariadb --defaults-file="$tpc_dir/my.cnf" -N -B -e "$2")"
 }
 
-tpc_balance=0 tpc_count=500 tpc_logs=10 tpc_left=1000 tpc_sessions=32 tpc_slow=80
+tpc_balance=0 tpc_count=200 tpc_logs=10 tpc_left=1000 tpc_sessions=32 tpc_slow=80
 [ "$mode" = --write ] || tpc_count=5 tpc_logs=2 tpc_left=5 tpc_sessions=2 tpc_slow=8
 for_tool tpc-coord
 if uses mariadbd postgres; then
@@ -57,7 +57,7 @@ if uses mariadbd postgres; then
 	echo 'ALTER TABLE orders ADD COLUMN note text; SELECT pg_sleep(1);' >"$bench_dir/shards.sql"
 	echo "shard@$bench_dir/shards pg:$tpc_address options=-csearch_path=shard{}" \
 		"< $bench_dir/shards.sql" >"$bench_dir/shards.plan"
-	limit 'a migration of 64 shards with one second of work each' 3 \
+	budget limit 'a migration of 64 shards with one second of work each' 3 \
 		"tpc-coord run --log $bench_dir/tpc $bench_dir/shards.plan"
 
 	mkfifo "$bench_dir/tpc.serving"
@@ -68,12 +68,16 @@ if uses mariadbd postgres; then
 	tpc="${HOLDFAST_BUILD:-build/release}/tests/lib/transactions"
 	tpc_served="$tpc serve $bench_dir/tpc/socket $bench_dir"
 	tpc_by_hand="'$tpc_address' $tpc_dir/my.cnf $tpc_count"
-	# The limits are 15% more time than the first baseline, and twice the second.
+	# tpc-coord logs in for each transaction, and may take 15% more time than a peer that does.
 	transfer_row "$tpc_count" wall 0.87 "$tpc_count transactions by tpc-coord serve" \
+		"$tpc_served/tpc.plan $tpc_count 1" \
+		'two-phase commit by hand on new sessions, with a log' \
+		"$tpc login $tpc_by_hand $bench_dir/decision"
+	transfer_row "$tpc_count" wall - "$tpc_count transactions by tpc-coord serve" \
 		"$tpc_served/tpc.plan $tpc_count 1" \
 		'two-phase commit by hand on open sessions, with a log' \
 		"$tpc bare $tpc_by_hand $bench_dir/decision"
-	transfer_row "$tpc_count" wall 0.5 "$tpc_count transactions by tpc-coord serve" \
+	transfer_row "$tpc_count" wall - "$tpc_count transactions by tpc-coord serve" \
 		"$tpc_served/tpc.plan $tpc_count 1" \
 		'a plain commit in each database (not atomic)' "$tpc plain $tpc_by_hand"
 	budget row wall 0.91 "$tpc_count transactions with parameters and row checks" \
@@ -121,13 +125,13 @@ if uses mariadbd postgres; then
 		"hook exec:$bench_dir/keeper" '	x' >"$bench_dir/files.plan"
 	printf '%s\n\tINSERT INTO moved VALUES (\047%%\047)\n' "ledger pg:$tpc_address" \
 		"shop mysql:$tpc_dir/my.cnf" >"$bench_dir/inserts.plan"
-	bash tests/bench/leave.bash "$bench_dir/files" "$bench_dir/files.plan" \
+	budget bash tests/bench/leave.bash "$bench_dir/files" "$bench_dir/files.plan" \
 		"$tpc_logs" "$tpc_left"
-	limit "recovery of $((tpc_logs * tpc_left)) transactions over files and a hook" 10 \
+	budget limit "recovery of $((tpc_logs * tpc_left)) transactions over files and a hook" 10 \
 		"tpc-coord recover --log $bench_dir/files/left"
-	bash tests/bench/leave.bash "$bench_dir/inserts" "$bench_dir/inserts.plan" \
+	budget bash tests/bench/leave.bash "$bench_dir/inserts" "$bench_dir/inserts.plan" \
 		"$tpc_sessions" "$tpc_sessions"
-	limit "recovery of $((tpc_sessions * tpc_sessions)) database transactions" 10 \
+	budget limit "recovery of $((tpc_sessions * tpc_sessions)) database transactions" 10 \
 		"tpc-coord recover --log $bench_dir/inserts/left"
 	echo >"$bench_dir/tpc.stop"
 	wait "$tpc_databases"

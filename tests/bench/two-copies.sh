@@ -4,6 +4,8 @@
 # the script does.
 # shellcheck shell=sh disable=SC2154
 
+limit_rounds 3
+
 # copies_share NODES NODE: print the lines of the manifest that belong on NODE.
 copies_share()
 {
@@ -111,7 +113,7 @@ copies_row()
 if uses nginx curl sha256sum; then
 	for_tool ckcheck
 	copies_dir=$bench_dir/two-copies copies_port=$("${measure%/*}/free_port")
-	copies_files=$((bench_files / 2))
+	copies_files=$((bench_files / 4))
 	copies_each="cd $copies_dir && PORT=$copies_port no_proxy='*' xargs -a live -n 1 -P 3 sh -e"
 	mkdir "$copies_dir"
 	(cd "$copies_dir" && copies_prepare && copies_scripts && copies_reset >reset &&

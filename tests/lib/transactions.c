@@ -2,13 +2,14 @@
  * Runs many transactions from one process, for benchmarks.
  *
  *	transactions serve SOCKET PLAN COUNT CLIENTS
- *	transactions bare PG MY COUNT LOG
+ *	transactions bare|login PG MY COUNT LOG
  *	transactions plain PG MY COUNT
  *
  * - serve sends them to tpc-coord serve from CLIENTS concurrent clients. Each % in the plan is
  *   replaced by the transaction's name. The parameter :one has the value 1.
  * - bare issues the same two-phase commit statements directly, in sequence, on open sessions. It
  *   syncs each commit decision to the file LOG.
+ * - login is like bare, but opens new sessions for each transaction, as tpc-coord does.
  * - plain does an ordinary commit in each database, in sequence.
  *
  * PG and MY are PostgreSQL and MariaDB addresses as in tpc-coord(1), without the scheme. Both
@@ -157,6 +158,8 @@ struct step {
 
 struct by_hand {
 	struct loop *loop;
+	char **addresses;
+	bool needs_new_sessions; /* for each transaction */
 	struct sql_session *postgres, *mariadb;
 	const struct step *steps;
 	size_t step_count, next;
@@ -186,25 +189,40 @@ static void on_answer(void *arg, const struct sql_answer *a)
 	next_step(arg);
 }
 
+/* Close the sessions, if any, and start both logins at once. */
+static void open_sessions(struct by_hand *h)
+{
+	sql_postgres.disconnect(h->postgres);
+	sql_mariadb.disconnect(h->mariadb);
+	h->postgres = sql_postgres.connect(h->loop, h->addresses[0]);
+	h->mariadb = sql_mariadb.connect(h->loop, h->addresses[1]);
+}
+
 static void next_step(struct by_hand *h)
 {
 	const struct step *step = &h->steps[h->next++ % h->step_count];
 	struct sql_call call = { .text = step->text, .on_answer = on_answer, .arg = h };
 
+	if (h->next > h->count * h->step_count) {
+		loop_stop(h->loop);
+		return;
+	}
+	if (step == h->steps && (h->postgres == NULL || h->needs_new_sessions))
+		open_sessions(h);
 	if (step->needs_decision)
 		log_decision(h);
-	if (h->next > h->count * h->step_count)
-		loop_stop(h->loop);
-	else if (step->is_postgres)
+	if (step->is_postgres)
 		sql_postgres.run(h->postgres, &call);
 	else
 		sql_mariadb.run(h->mariadb, &call);
 }
 
 static void by_hand(char **addresses, const struct step *steps, size_t step_count, unsigned count,
-		    int log_fd)
+		    int log_fd, bool needs_new_sessions)
 {
 	struct by_hand h = { .loop = loop_new(),
+			     .addresses = addresses,
+			     .needs_new_sessions = needs_new_sessions,
 			     .steps = steps,
 			     .step_count = step_count,
 			     .count = count,
@@ -213,8 +231,6 @@ static void by_hand(char **addresses, const struct step *steps, size_t step_coun
 
 	if (sql_postgres.check(addresses[0], &err) < 0 || sql_mariadb.check(addresses[1], &err) < 0)
 		fail(err.text);
-	h.postgres = sql_postgres.connect(h.loop, addresses[0]);
-	h.mariadb = sql_mariadb.connect(h.loop, addresses[1]);
 	next_step(&h);
 	loop_run(h.loop);
 	sql_postgres.disconnect(h.postgres);
@@ -242,15 +258,17 @@ int main(int argc, char **argv)
 		{ true, "BEGIN", false },  { true, PG_UPDATE, false },  { true, "COMMIT", false },
 		{ false, "BEGIN", false }, { false, MY_UPDATE, false }, { false, "COMMIT", false },
 	};
+	bool needs_new_sessions = argc > 1 && strcmp(argv[1], "login") == 0;
 
 	if (argc == 6 && strcmp(argv[1], "serve") == 0)
 		serve(argv[2], argv[3], (unsigned)atoi(argv[4]), (unsigned)atoi(argv[5]));
-	else if (argc == 6 && strcmp(argv[1], "bare") == 0)
+	else if (argc == 6 && (needs_new_sessions || strcmp(argv[1], "bare") == 0))
 		by_hand(argv + 2, bare, ARRAY_COUNT(bare), (unsigned)atoi(argv[4]),
-			fd_open(argv[5], O_WRONLY | O_CREAT, 0600));
+			fd_open(argv[5], O_WRONLY | O_CREAT, 0600), needs_new_sessions);
 	else if (argc == 5 && strcmp(argv[1], "plain") == 0)
-		by_hand(argv + 2, plain, ARRAY_COUNT(plain), (unsigned)atoi(argv[4]), -1);
+		by_hand(argv + 2, plain, ARRAY_COUNT(plain), (unsigned)atoi(argv[4]), -1, false);
 	else
-		fail("serve SOCKET PLAN COUNT CLIENTS | bare PG MY COUNT LOG | plain PG MY COUNT");
+		fail("serve SOCKET PLAN COUNT CLIENTS | bare|login PG MY COUNT LOG | "
+		     "plain PG MY COUNT");
 	return 0;
 }

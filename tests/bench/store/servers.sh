@@ -12,6 +12,11 @@ start_servers() {
 	[ -n "$large_url" ] || { failed "$1 does not start" && false; }
 }
 
+# psql_script FILE: print a command that runs FILE on the store $empty_url, until the first error.
+psql_script() {
+	echo "psql -XqAt -v ON_ERROR_STOP=1 -d $empty_url -f $1"
+}
+
 stop_servers() {
 	echo >"$bench_dir/stop"
 	wait "$servers_pid"

@@ -11,6 +11,7 @@ setup()
 	dev=$HOLDFAST_SOURCE/dev
 	mkdir -p root/tests/bench root/docs/pictures
 	cp -r "$HOLDFAST_SOURCE/docs/benchmarks" root/docs
+	cp "$HOLDFAST_SOURCE/README.md" root
 	export GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1
 	git init -q root
 	fake_host
@@ -47,6 +48,20 @@ measure()
 	record "$1"
 }
 
+report()
+{
+	HOLDFAST_ROOT=$PWD/root "$dev/bench/bench-report" "$@"
+}
+
+# only_results SUITE: replace all recorded results with the rows on standard input.
+only_results()
+{
+	rm root/docs/benchmarks/*
+	printf '%s\t%s\n' machine 'a host' release rc.1 rounds 5 compiler 'gcc (Debian) 12.2.0' \
+		>"root/docs/benchmarks/$1.tsv"
+	cat >>"root/docs/benchmarks/$1.tsv"
+}
+
 # fake_program NAME VERSION-LINE
 fake_program()
 {
@@ -55,18 +70,21 @@ fake_program()
 	chmod +x "fake/$1"
 }
 
-@test "bench: the committed page and chart show the recorded results" {
+@test "bench: the committed page, chart and README show the recorded results" {
 	"$dev/bench/bench-report" page 2>&1 | diff "$HOLDFAST_SOURCE/docs/BENCHMARKS.md" -
 	"$dev/bench/bench-report" chart | diff "$HOLDFAST_SOURCE/docs/pictures/benchmarks.svg" -
+	"$dev/bench/bench-report" readme | diff "$HOLDFAST_SOURCE/README.md" -
 }
 
-@test "bench: one suite replaces only its own rows" {
-	measure dcount 'row wall 1000000 race true rival true'
+@test "bench: one suite replaces only its own rows, and its targets stay off the page" {
+	run -0 measure dcount 'row wall 1000000 race true rival true'
+	[[ $output == 'not ok - race'*'(claim 1000000)'* ]]
 	diff -r -x dcount.tsv "$HOLDFAST_SOURCE/docs/benchmarks" root/docs/benchmarks
 	sed -n '/^## dcount/,/^## /p' root/docs/BENCHMARKS.md |
-		grep -oE '^\| [a-z0-9]+ |\*\*missed|^Machine' >outline
-	assert_file_is outline $'| race \n**missed'
-	grep "Linux $(uname -r) .*\[dcount\]" root/docs/BENCHMARKS.md
+		grep -oE '^\| [a-z0-9]+ |missed|1,?000,?000' >outline
+	assert_file_is outline '| race '
+	release=$(dlock --version | awk 'NR == 1 { print $NF }')
+	grep "\[dcount\].* | 5 | $release | .* Linux $(uname -r) " root/docs/BENCHMARKS.md
 }
 
 @test "bench: a budget is judged in the output, but not recorded" {
@@ -76,6 +94,20 @@ fake_program()
 	run -1 grep -r allowance root/docs
 	measure limits 'budget row wall 1 allowance true limit true'
 	[ ! -e root/docs/benchmarks/limits.tsv ]
+}
+
+@test "bench: BUDGETS=no omits only the budgets" {
+	BUDGETS=no measure dcount 'budget touch ../has-run' 'row wall - race true rival true'
+	[ ! -e has-run ]
+	grep -q race root/docs/benchmarks/dcount.tsv
+}
+
+@test "bench: one measurement can give two rows, and a suite can have fewer rounds" {
+	measure dcount 'limit_rounds 3' "row wall - race 'echo >>$PWD/runs' rival true" \
+		'same_row cpu -'
+	assert_equal "$(wc -l <runs)" 4
+	assert_equal "$(grep race root/docs/benchmarks/dcount.tsv | cut -f 4 | xargs)" 'wall cpu'
+	grep -qx 'rounds	3' root/docs/benchmarks/dcount.tsv
 }
 
 @test "bench: a suite that is skipped or fails keeps its recorded rows" {
@@ -151,9 +183,9 @@ fake_program()
 	printf 'rpc\t20 encrypted calls\t%s\twall\t-\t%s\t%s\t1\t0\n' \
 		'ssh with defaults' 5 20 'ssh with ControlMaster' 2 0.5 telnet 3 4 \
 		>root/docs/benchmarks/rpc.tsv
-	HOLDFAST_ROOT=$PWD/root "$dev/bench/bench-report" chart >chart.svg 2>warnings
+	report chart >chart.svg 2>warnings
 	sed -n '/^<line/,$s/.*>\(.*\)<.text>/\1/p' chart.svg >texts
-	assert_file_is texts "$(printf '%s\n' 'run 20 remote commands' rpc '2.00 s' \
+	assert_file_is texts "$(printf '%s\n' 'run 20 remote commands' rpc '2 s' \
 		'ssh with ControlMaster †' '500 ms')"
 	grep -q '"bold".*>500 ms<' chart.svg
 	grep -q 'no row of dlock' warnings
@@ -163,7 +195,7 @@ fake_program()
 	rm root/docs/benchmarks/*
 	printf 'paxosd\tgRPC puts, 64 clients\t%s\tper s\t-\t3000\t%s\t1\t0\n' slow 900 fast 2000 \
 		>root/docs/benchmarks/grpc.tsv
-	HOLDFAST_ROOT=$PWD/root "$dev/bench/bench-report" chart >chart.svg 2>warnings
+	report chart >chart.svg 2>warnings
 	sed -n '/^<line/,$s/.*"bold".*>\(.*\)<.text>/\1/p' chart.svg >bold
 	assert_file_is bold "$(printf '%s\n' 'throughput: longer is better' '3,000 per s')"
 	grep -q '>2,000 per s<' chart.svg
@@ -171,39 +203,61 @@ fake_program()
 
 @test "bench: the chart has the tools of the README's table, in the same order" {
 	rm root/docs/benchmarks/* # so that every job is reported
-	HOLDFAST_ROOT=$PWD/root "$dev/bench/bench-report" chart >chart.svg 2>warnings
+	report chart >chart.svg 2>warnings
 	sed 's/.*no row of \([^ ]*\) .*/\1/' warnings | uniq >charted
 	sed -n 's/^| \[.\([a-z-]*\).\](man.*/\1/p' "$HOLDFAST_SOURCE/README.md" |
 		diff - charted
 }
 
-@test "bench: unequal rows are marked and counted, and only a loss is explained" {
-	rm root/docs/benchmarks/*
-	printf 'dlock\tlocks\t%s\twall\t-\t1\t1\t%s\t0\n' flock 0.5 rival 2 \
-		>root/docs/benchmarks/dlock.tsv
-	printf '%s\tunknown\n' machine commit >>root/docs/benchmarks/dlock.tsv
-	HOLDFAST_ROOT=$PWD/root run -0 "$dev/bench/bench-report" page
-	assert_output_has '| locks | flock †1 |'
-	assert_output_has '| locks | rival |'
+@test "bench: unequal rows are marked, and only a loss is explained" {
+	printf 'dlock\tlocks\t%s\twall\t-\t1\t1\t%s\t0\n' flock 0.5 rival 2 | only_results dlock
+	run -0 report page
+	assert_output_has '| locks | flock †1 | 1 s | 1 s | **2× worse** |'
+	assert_output_has '|  | rival | 1 s | 1 s | 2× better |'
 	[[ $output == *'- †1 '*'no fencing token'*'is slower:'* ]]
-	assert_output_has 'token. | 2 | 1 |'
-	assert_output_has 'no row of dlock for the note: etcdctl lock'
+	assert_output_has 'no row of dlock for the pattern: etcdctl lock'
 
 	sed -i 's/0\.5/2/' root/docs/benchmarks/dlock.tsv
-	HOLDFAST_ROOT=$PWD/root run -0 "$dev/bench/bench-report" page
+	run -0 report page
 	assert_output_has '| locks | flock †1 |'
 	[[ $output != *'is slower:'* ]]
 }
 
-@test "bench: the page shows the worst variant of each slow verb, with its reason" {
-	# shellcheck disable=SC2016 # expanded by the suite
-	measure verbs 'tr "|" "\t" >"$table" <<END' \
-		'ckcheck scrub|-|peer|cpu|9 files|1|2.00|1.00|9.0|20' \
-		'ckcheck scrub|, JSON|peer|cpu|9 files|1|1.00|3.00|9.0|20' \
-		'fast|-|peer|cpu|9 files|1|1.50|1.50|12.0|20' \
-		'quadratic|-|peer|wall|9 files|1|0.10|1.00|99.0|20' END
-	run -0 sed -n '/^## Every verb/,/^## /p' root/docs/BENCHMARKS.md
-	assert_output_has 'Of the 4 rows, 1 have'
-	[[ $output == *'scrub`, JSON |'*'| 3.00× | 9.0× | It reads'*'quadratic'*'None is known'* ]]
-	assert_equal "$(grep -c '| 9 files |' <<<"$output")" 2
+@test "bench: figures have two digits, and a small difference counts as equal" {
+	printf 'dlock\t%s\tpeer\twall\t-\t%s\t1\t%s\t0\n' \
+		a 0.01234 3423.12 b 0.9996 1.09 c 12.5001 0.92 d 0.1 0.36 | only_results dlock
+	report page 2>/dev/null | grep '| peer |' >rows
+	assert_file_is rows "$(printf '| %s | peer | %s | 1 s | %s |\n' a '12 ms' '3,400× better' \
+		b '1 s' equal c '13 s' equal d '100 ms' '**2.8× worse**')"
+}
+
+@test "bench: a minor row is left off the page only if holdfast wins it" {
+	printf 'paxosd\t%s, 256 clients\tetcd\twall\t-\t1\t1\t%s\t0\n' won 2 tied 1 lost 0.5 |
+		only_results grpc
+	assert_equal "$(report page 2>/dev/null | grep -oP '\w+(?=, 256)' | xargs)" 'tied lost'
+}
+
+@test "bench: rows of different releases are in tables of their own" {
+	printf 'dlock\told\tpeer\twall\t-\t1\t1\t1\t0\n' | only_results dlock
+	sed 's/old/new/; s/rc\.1$/rc.2/; s/12\.2/16.1/' root/docs/benchmarks/dlock.tsv \
+		>root/docs/benchmarks/tls.tsv
+	run -0 report page
+	[[ $output == *'rc.1, '*'GCC 12:'*'| old |'*'rc.2, '*'GCC 16:'*'| new |'* ]]
+	assert_output_has '(benchmarks/tls.tsv) | 5 | rc.2 | GCC 16 | a host |'
+}
+
+@test "bench: the summary and the README take their figures from the rows" {
+	printf 'dlock\t20 commands, on %s\tflock\twall\t-\t0.1\t1\t%s\t0\n' \
+		'one host' 0.25 'three members' 7.04 | only_results dlock
+	report write 2>warnings
+	grep 'costs 5 ms on one host, which is 4 times slower than .* 7 times faster' \
+		root/docs/BENCHMARKS.md
+	grep -q "no row for the figure 'local_run'" warnings
+
+	printf 'hashring\tmap\tlibmemcached\tcpu\t-\t1\t1\t1.02\t0\n' | only_results hashring
+	cp "$HOLDFAST_SOURCE/docs/benchmarks/grpc.tsv" root/docs/benchmarks
+	printf '%s\n\n' before '## Speed' stale '## Next' after >root/README.md
+	report write 2>warnings
+	run -0 paste -s -d ' ' root/README.md
+	[[ $output == 'before  ## Speed  '?paxosd*'about as fast as lib'*'.  ## Next  after ' ]]
 }
