@@ -79,7 +79,8 @@ static struct span last_character(struct span text)
 
 /*
  * The message omits the line, which may have a password. The filter must drop all that split_lines
- * drops, because -0 keeps it, and done items would then run again under new keys.
+ * drops, because -0 keeps it, and done items would then run again under new keys. So they would
+ * if a following <FILE reached only the filter's last command, hence the parentheses.
  */
 static int refuse_line(uint64_t number, enum text_encoding encoding, const char *problem,
 		       const char *remedy, struct err *err)
@@ -87,8 +88,8 @@ static int refuse_line(uint64_t number, enum text_encoding encoding, const char 
 	return err_set_hinted(err, -EBADMSG, ERR_TEXT("line %" PRIu64 " %s", number, problem),
 			      "%s; a corrected line is a new item, and runs again; to finish a "
 			      "batch that began with such lines, or to keep them, pass the list "
-			      "through %ssed 's/^\\xef\\xbb\\xbf//; s/\\r*$//; /^\\s*$/d' | "
-			      "tr '\\n' '\\0', and add -0",
+			      "through (%ssed 's/^\\xef\\xbb\\xbf//; s/\\r*$//; /^\\s*$/d' | "
+			      "tr '\\n' '\\0'), and add -0",
 			      remedy, encoding == TEXT_BYTES ? "" : "iconv -f UTF-16 -t UTF-8 | ");
 }
 

@@ -127,7 +127,7 @@ refuses()
 		once "$list/ 1" -- act ' 1'
 		run -65 once each "$list" -- act <"$list"
 		filter=${output#*pass the list through }
-		eval "${filter%, and add -0}" <"$list" | once each -0 "$list" -- act
+		eval "${filter%, and add -0} <$list" | once each -0 "$list" -- act
 		assert_file_is effects $' 1\n 2'
 	done
 }
