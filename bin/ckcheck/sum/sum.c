@@ -4,7 +4,7 @@
  * With --output, the manifest file is replaced atomically at the end, unless an operand was
  * invalid or the new manifest would hide damage (sum_guard.h). A file that cannot be read is left
  * out of the manifest and reported as an error now, because a later check could not tell that the
- * manifest is incomplete.
+ * manifest is incomplete. The manifest of an archive is then not replaced.
  */
 #include "bin/ckcheck/sum/sum.h"
 
@@ -368,6 +368,11 @@ static enum exit_code sum_into_file(struct sum *s, struct opt_operands operands)
 		code = code == EXIT_YES ? EXIT_NO_INPUT : code;
 	} else if (!sum_guard_allows(s->guard)) {
 		code = EXIT_NO;
+	} else if (s->guard != NULL && s->failures > 0) {
+		log_error_hint(LOG_TEXT("cannot write %s: it may have the only good checksum of a "
+					"file that could not be listed",
+					path),
+			       "correct the errors above, or skip those files with --exclude");
 	} else if (file_replace_commit(&file, &err) < 0) {
 		log_error_cause(&err, "cannot write %s", path);
 		code = EXIT_IO;

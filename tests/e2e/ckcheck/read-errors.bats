@@ -131,6 +131,19 @@ assert_replaced()
 	assert_output_is $'MOVED\tdst/closed/a\tdst/a'
 }
 
+@test "ckcheck sum: a file that gives EIO keeps its checksum in an archive" {
+	echo b >dst/b
+	run -74 rotten ckcheck sum -r -C dst -o M
+	assert_equal "$(cut -c 67- M)" ./b
+	ckcheck update -q -C dst M .
+	cp M old
+	run -74 rotten ckcheck sum -r -C dst -o M
+	assert_output_has 'cannot write M'
+	cmp M old
+	rotten ckcheck sum -r -C dst --exclude a -o M
+	assert_equal "$(cut -c 67- M)" ./b
+}
+
 @test "ckcheck repair: a PAR2 set replaces a file that gives EIO" {
 	ckcheck protect --redundancy 100 -o set dst/a
 	run -0 rotten ckcheck repair set.par2
