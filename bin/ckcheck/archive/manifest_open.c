@@ -153,8 +153,12 @@ enum exit_code manifest_edit_open(struct manifest_edit *edit,
 	 * Record what other users can control (authority.h). is_trusted allows writing recovery
 	 * data and repairs. is_private says that no other user can have chosen the listed names.
 	 */
-	edit->is_trusted =
-		edit->mode != EDIT_NOTHING && authority_check(edit, options, &edit->distrust) == 0;
+	if (edit->mode != EDIT_NOTHING) {
+		const int r = authority_check(edit, options, &edit->distrust);
+
+		edit->is_trusted = r == 0;
+		edit->has_other_writer = r == -EACCES;
+	}
 	edit->is_private = authority_trusts_manifest(edit);
 	return code == EXIT_YES && !edit->exists ? check_new_archive(edit) : code;
 }

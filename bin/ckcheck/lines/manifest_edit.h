@@ -143,6 +143,7 @@ struct manifest_edit {
 	enum exit_code read_code;
 	bool is_trusted; /* the mode writes, and authority_check has passed (authority.h) */
 	struct err distrust; /* the reason if it has failed */
+	bool has_other_writer; /* that reason is another user, and not an error such as ENOENT */
 	bool is_private; /* no other user can have chosen the names (authority_trusts_manifest) */
 	struct subtree tree; /* holds the listed files; empty until manifest_tree_open */
 	struct stat before; /* metadata of the manifest when it was opened or last saved */

@@ -4,11 +4,9 @@
 #include "bin/ckcheck/update/defaults.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
 
 #include "base/path.h"
-#include "os/fd.h"
 #include "bin/ckcheck/lines/manifest_tree.h"
 
 #include "base/banned.h"
@@ -19,16 +17,15 @@ uint64_t update_defaults_redundancy(const struct update *u)
 	const bool is_recorded_directory =
 		(edit->history.has_recovery_option != 0) == edit->has_recovery_option;
 	const uint64_t recorded = edit->history.redundancy > 100 ? 0 : edit->history.redundancy;
-	int fd;
+	struct stat st;
 
-	if (u->config->redundancy > 0 || !is_recorded_directory || !edit->is_trusted)
+	if (u->config->redundancy > 0 || !is_recorded_directory || edit->has_other_writer)
 		return u->config->redundancy;
 	/* A missing --recovery-dir means that its disk is not mounted, which --protect reports. */
 	if (edit->has_recovery_option)
 		return recorded;
-	fd = subtree_open(&subtree_own, edit->recovery, O_RDONLY | O_DIRECTORY);
-	fd_release(fd);
-	return fd == -ENOENT ? 0 : recorded;
+	/* So does a dangling link in the default place. */
+	return subtree_lstat(&subtree_own, edit->recovery, &st) == -ENOENT ? 0 : recorded;
 }
 
 static bool has_working_directory(struct opt_operands directories)

@@ -240,6 +240,29 @@ print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_inblock)' "$@"
 	assert_output_has $'unprotected_files\t0'
 }
 
+@test "ckcheck update: fails if the mount point or the link of the recovery directory leads nowhere" {
+	local options
+
+	for options in '--recovery-dir disk/R' ''; do
+		rm -rf p S* disk
+		mkdir -p disk/R
+		# shellcheck disable=SC2086 # the options are split
+		{
+			make_archive
+			[ -n "$options" ] || ln -s disk/R S.recovery
+			ckcheck update -q --protect 20% $options S p
+			mv disk away
+			seq 3000 >p/new
+			run -66 --separate-stderr ckcheck update -q $options S p
+			assert_stderr_has 'disk is mounted'
+			mv away disk
+			ckcheck update -q $options S p
+			run -0 ckcheck status $options S
+		}
+		assert_output_has $'unprotected_files\t0'
+	done
+}
+
 @test "ckcheck: a new set or manifest is no more readable than the directories of its files" {
 	local mode wanted
 
