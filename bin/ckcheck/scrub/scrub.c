@@ -17,15 +17,12 @@
 #include "base/shell_quote.h"
 #include "os/clock.h"
 #include "os/log.h"
-#include "bin/ckcheck/archive/backup.h"
-#include "bin/ckcheck/archive/manifest_merge.h"
 #include "bin/ckcheck/check/verify.h"
 #include "bin/ckcheck/lines/line_verdict.h"
 #include "bin/ckcheck/lines/manifest_tree.h"
 #include "bin/ckcheck/manifest/entry_name.h"
 #include "bin/ckcheck/recovery/recovery_record.h"
 #include "bin/ckcheck/scan/chdir.h"
-#include "bin/ckcheck/scan/sidecars.h"
 #include "bin/ckcheck/scrub/reading.h"
 #include "bin/ckcheck/scrub/schedule.h"
 #include "bin/ckcheck/scrub/set_check.h"
@@ -156,33 +153,6 @@ static bool check_budget(const struct scrub *s)
 }
 
 /*
- * In a tree that no update maintains, copy a manifest that has failed files, so that a later
- * version of it cannot make the scrub forget them (archive/manifest_merge.h).
- */
-static void keep_failed_lines(struct scrub *s)
-{
-	bool has_failure = false;
-	char *path;
-
-	if (s->lines.history.updated_s != 0 || s->has_save_failed ||
-	    !S_ISREG(s->lines.before.st_mode))
-		return;
-	for (size_t i = 0; i < s->lines.count; i++) {
-		const struct manifest_edit_line *line = &s->lines.items[i];
-
-		if (line->source == SOURCE_LOST || line->source == SOURCE_ALTERED)
-			return; /* only the present copy has this line */
-		has_failure |= manifest_merge_keeps_failure(line);
-	}
-	path = sidecars_path(s->lines.state, SIDECAR_FAILED);
-	if (has_failure)
-		s->code = exit_worse(s->code, backup_keep_copy(s->lines.path, path));
-	else if (subtree_has(&subtree_own, path))
-		(void)subtree_remove(&subtree_own, path); /* without failures, it is never read */
-	mem_free(path);
-}
-
-/*
  * Run an ordinary scrub: read the files that the budget allows, repair them if that was requested,
  * verify the symbolic links and the recovery sets, and report and save the results.
  */
@@ -225,7 +195,6 @@ static void scrub_files(struct scrub *s)
 	s->lines.history.scrubbed_s = clock_wall_ms() / 1000;
 	s->lines.history.scrub_result = s->result;
 	reading_save(s);
-	keep_failed_lines(s);
 	/* If the state could not be saved, at least note that files were unreadable or corrupt. */
 	for (size_t i = 0; i < s->lines.count && s->has_save_failed; i++)
 		if (s->files[i].finding >= FINDING_UNREADABLE)

@@ -443,6 +443,30 @@ make_archive()
 	ckcheck scrub -q S
 }
 
+@test "ckcheck scrub: a backup keeps a failure that a partial or killed scrub has found" {
+	compile_preload during_read
+	make_archive
+	rm S.state*
+	ckcheck scrub -q S
+	rot p/6
+	run -1 ckcheck scrub -q --only p/6 S
+	sha256sum p/* >S
+	run -1 --separate-stderr ckcheck scrub -q S
+	assert_output_is $'FAILED\tp/6'
+
+	make_archive
+	rm S.state*
+	ckcheck scrub -q S
+	rot p/6
+	mkdir other
+	cp -a good other/p
+	# shellcheck disable=SC2016 # sh expands it
+	run -137 during_read /other/p/6 'kill -KILL $PPID' ckcheck scrub -q --repair --from other S
+	sha256sum p/* >S
+	run -1 --separate-stderr ckcheck scrub -q S
+	assert_output_is $'FAILED\tp/6'
+}
+
 @test "ckcheck scrub: a backup that has lost its state follows its manifest" {
 	make_archive
 	rm S.state*
