@@ -237,10 +237,11 @@ static uint32_t find_extra_algs(const struct merge *m)
 		const struct manifest_edit_line *loaded = &m->loaded.items[i];
 		const uint32_t own = loaded->algs | loaded->algs_fallback;
 
-		if (own == 0 || loaded->has_extra)
+		if (loaded->name == NULL || loaded->is_symlink)
 			continue;
 		has_new |= (own & candidates) == 0;
-		algs |= (own & known) != 0 ? own & known : own;
+		if (!loaded->has_extra)
+			algs |= (own & known) != 0 ? own & known : own;
 	}
 	return has_new && hash_probe(algs | known, NULL) == 0 ? algs | known : 0;
 }

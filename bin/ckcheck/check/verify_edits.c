@@ -141,6 +141,13 @@ static const struct manifest_edit_line *find_mismatch(const struct manifest_edit
 	return nullptr;
 }
 
+/* Return whether a file that mismatches no line of its entry counts as the recorded one. */
+static bool is_recorded(const struct manifest_edit_line *line, const struct difference *d)
+{
+	return line->source == SOURCE_ALTERED ||
+	       (line->source == SOURCE_RECORDED && difference_has_digest(d, line->digest));
+}
+
 /* Give the core a file that differs from its line, or matches a foreign one. */
 static enum verify_edits_verdict add_file(struct verify_edits *edits, struct difference *d,
 					  const char *alg)
@@ -187,15 +194,19 @@ enum verify_edits_verdict verify_edits_judge(struct verify_edits *edits, const s
 		return VERIFY_FAILED;
 	/* After a mismatch, all candidates have been tried. */
 	algs = (alg != nullptr ? job->algs : algs) | edits->extra_algs;
-	d = difference_of_job(job, line->first, &(struct stamp){}, line->has_extra ? 0 : algs,
-			      buffer);
+	if (line->has_extra || job->part_count > 0)
+		algs = 0; /* no plain digests can be compared */
+	d = difference_of_job(job, line->first, &(struct stamp){}, algs, buffer);
 	d.matches_line = alg != nullptr && line->source == SOURCE_FOREIGN;
 	mismatch = find_mismatch(edits->lines, line, &d);
 	if (mismatch != nullptr)
 		d.line = (size_t)(mismatch - edits->lines->items);
-	if (mismatch != nullptr || line->source != SOURCE_ALTERED)
+	if (mismatch != nullptr || !is_recorded(line, &d))
 		return add_file(edits, &d, alg);
-	/* It is the file that the last update has recorded, whatever the manifest says. */
+	/*
+	 * It is the file that the last update has recorded, whatever the manifest says. That update
+	 * may have run since the manifest was opened.
+	 */
 	(void)note_match(edits, job->path);
 	return alg != nullptr ? VERIFY_OK : VERIFY_EDITED;
 }

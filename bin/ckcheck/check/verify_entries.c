@@ -108,7 +108,7 @@ static void submit_job(struct verifier *v, const struct manifest_entry *entry)
 	verify_expect(hash, entry, v->config->part_size);
 	hash->algs_guess = verify_guess_algs(v->config, &v->reader.parser, entry);
 	prefer_matched_algs(v, hash);
-	if (job->algs != 0 && entry->part_count == 0)
+	if (entry->part_count == 0)
 		hash->algs |= v->edits.extra_algs;
 	hash_pool_submit(v->hash_pool);
 }

@@ -300,3 +300,14 @@ expect_failed()
 	run -0 --separate-stderr ckcheck update S p
 	assert_output_has $'CHANGED\tp/a'
 }
+
+@test "ckcheck check: an edit that an update records during the check is not FAILED" {
+	compile_preload during_read
+	make_tree
+	echo edited >>p/i
+	ln -s "$(command -v ckcheck)" ckcheck
+	run -1 --separate-stderr during_read /p/i \
+		'! mkdir began 2>/dev/null || ./ckcheck update -q S p' ckcheck check -q S
+	assert_output_is $'EDITED\tp/i'
+	ckcheck check -q S
+}

@@ -467,6 +467,18 @@ make_archive()
 	assert_output_is $'FAILED\tp/6'
 }
 
+@test "ckcheck check: judges files by their records if the manifest has been replaced by cksum's" {
+	make_archive
+	echo new >p/new
+	cksum p/* >S
+	ckcheck check -q S
+	rm p/new
+	rot p/6
+	cksum p/* >S
+	run -1 --separate-stderr ckcheck check -q S
+	assert_output_is $'FAILED\tp/6'
+}
+
 @test "ckcheck scrub: a backup that has lost its state follows its manifest" {
 	make_archive
 	rm S.state*
