@@ -39,20 +39,26 @@ struct tables {
 static struct tables tables(uint16_t factor)
 {
 	const __m256i bit_of_byte = _mm256_set1_epi64x(0x0102040810204080);
+	const __m512i bits =
+		_mm512_setr_epi32(7, 6, 5, 4, 3, 2, 1, 0, 15, 14, 13, 12, 11, 10, 9, 8);
+	/* The image of an input bit is factor * 2^bit. Each has a lane, in the order of `bits`. */
+	__m512i images = _mm512_sllv_epi32(_mm512_set1_epi32(factor), bits);
 	union {
-		uint8_t columns[4][8]; /* the image of each input bit, highest bit first */
 		__m256i all;
 		struct tables matrices;
 	} t;
 
-	/*
-	 * The image of input bit `bit` is factor * 2^bit. Its low byte goes into matrix 0 or 1, for
-	 * a bit of the low or high input byte, and its high byte into matrix 2 or 3.
-	 */
-	for (unsigned bit = 0; bit < 16; bit++, factor = gf16_twice(factor)) {
-		t.columns[bit / 8][7 - bit % 8] = (uint8_t)factor;
-		t.columns[2 + bit / 8][7 - bit % 8] = (uint8_t)(factor >> 8);
+	/* Reduce them with x^16 = x^12 + x^3 + x + 1. Each round removes four excess bits. */
+	static_assert(GF16_POLYNOMIAL == 0x1100b);
+	for (unsigned round = 0; round < 4; round++) {
+		const __m512i excess = _mm512_srli_epi32(images, 16);
+
+		images ^= _mm512_slli_epi32(excess, 16) ^ _mm512_slli_epi32(excess, 12) ^
+			  _mm512_slli_epi32(excess, 3) ^ _mm512_slli_epi32(excess, 1) ^ excess;
 	}
+	/* Their low bytes are the columns of the first two matrices, and their high bytes the rest. */
+	t.all = _mm256_setr_m128i(_mm512_cvtepi32_epi8(images),
+				  _mm512_cvtepi32_epi8(_mm512_srli_epi32(images, 8)));
 	/* The instruction needs rows: applying the matrices to single bits transposes them. */
 	t.all = _mm256_gf2p8affine_epi64_epi8(bit_of_byte, t.all, 0);
 	return t.matrices;

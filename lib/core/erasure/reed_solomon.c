@@ -18,6 +18,8 @@
 
 #include "base/banned.h"
 
+constexpr size_t BUFFER_FACTORS_MIN = 32; /* fewer are multiplied faster one by one */
+
 void reed_solomon_constants(uint16_t *constants, size_t count)
 {
 	uint16_t power = 1;
@@ -30,14 +32,36 @@ void reed_solomon_constants(uint16_t *constants, size_t count)
 			constants[found++] = power;
 }
 
+/* Return how many of the exponents from index `at` on exceed those from index 0 on by one step. */
+static size_t count_shifted(const uint16_t *exponents, size_t at, size_t count)
+{
+	const int step = exponents[at] - exponents[0];
+	size_t n = 0;
+
+	while (step > 0 && n < at && at + n < count && exponents[at + n] - exponents[n] == step)
+		n++;
+	return n;
+}
+
 void reed_solomon_factors(uint16_t constant, const uint16_t *exponents, size_t count,
 			  uint16_t *factors)
 {
-	for (size_t i = 0; i < count; i++) {
+	for (size_t i = 0; i < count;) {
+		const size_t shifted = count_shifted(exponents, i, count);
+
+		if (shifted >= BUFFER_FACTORS_MIN) { /* these are multiples of the first factors */
+			memset(factors + i, 0, shifted * sizeof(*factors));
+			gf16_add_one((char *)(factors + i), (const char *)factors,
+				     shifted * sizeof(*factors),
+				     gf16_power(constant, (uint32_t)(exponents[i] - exponents[0])));
+			i += shifted;
+			continue;
+		}
 		if (i > 0 && exponents[i] == exponents[i - 1] + 1)
 			factors[i] = gf16_multiply(factors[i - 1], constant);
 		else
 			factors[i] = gf16_power(constant, exponents[i]);
+		i++;
 	}
 }
 

@@ -92,6 +92,25 @@ static void test_reed_solomon__constants_match_par2(void **state)
 	assert_memory_equal(constants, known, sizeof(known));
 }
 
+static void test_reed_solomon__factors_are_powers_with_any_gaps_in_the_exponents(void **state)
+{
+	uint16_t exponents[700], factors[700];
+	uint64_t seed = 3;
+
+	(void)state;
+	for (size_t count = 1; count <= 700; count += 3) {
+		const uint16_t constant = (uint16_t)unit_random(&seed);
+
+		exponents[0] = (uint16_t)unit_below(&seed, 3);
+		for (size_t i = 1; i < count; i++)
+			exponents[i] = (uint16_t)(exponents[i - 1] +
+						  (unit_below(&seed, 200) == 0 ? 5 : 1));
+		reed_solomon_factors(constant, exponents, count, factors);
+		for (size_t i = 0; i < count; i++)
+			assert_int_equal(factors[i], gf16_power(constant, exponents[i]));
+	}
+}
+
 static void test_reed_solomon__a_matrix_times_its_inverse_is_the_identity(void **state)
 {
 	uint16_t constants[LOST * 7], lost[LOST], exponents[LOST];
