@@ -82,18 +82,35 @@ static const char *state_name(const struct request_record *r)
 							: request_state_names[r->state];
 }
 
-/* Print the row of `once status` or `once list` for a run, with the step at which it stands. */
-static void print(const struct once_options *options, const struct once_run *run,
-		  const struct request_record *record, struct out *out)
+/* The step at which a run stands. Both texts are empty if there is none. */
+struct position {
+	const char *path, *state;
+	bool needs_mark; /* it waits for an operator */
+};
+
+static const struct position no_position = { .path = "", .state = "" };
+
+static struct position describe_position(const struct once_run *run)
 {
-	uint32_t step = position_of(run);
-	enum step_state state = once_run_record(run, step)->state;
-	/* A running script whose current step needs an operator's mark is shown as waiting. */
-	bool is_waiting = state == STEP_WAITING && record->state == REQUEST_RUNNING;
+	const uint32_t step = position_of(run);
+	const enum step_state state = once_run_record(run, step)->state;
+
+	if (step == RUNBOOK_SCRIPT)
+		return no_position;
+	return (struct position){ .path = run->steps[step]->path,
+				  .state = step_state_names[state],
+				  .needs_mark = state == STEP_WAITING };
+}
+
+/* Print the row of `once status` or `once list` for a run. */
+static void print(const struct once_options *options, const char *key,
+		  const struct request_record *record, struct position step, struct out *out)
+{
+	const bool is_waiting = step.needs_mark && record->state == REQUEST_RUNNING;
 	struct row row;
 
 	row_open(&row, out, options->is_json ? ROW_JSON : ROW_TABLE);
-	row_text(&row, "key", span_str(run->key));
+	row_text(&row, "key", span_str(key));
 	row_text(&row, "state", span_str(is_waiting ? "waiting" : state_name(record)));
 	if (request_record_has_result(record))
 		row_number(&row, "code", record->code);
@@ -101,9 +118,8 @@ static void print(const struct once_options *options, const struct once_run *run
 		row_nothing(&row, "code");
 	row_time(&row, "time", record->time_s);
 	once_add_process(&row, record->where);
-	row_optional(&row, "step", span_str(run->steps[step]->path));
-	row_optional(&row, "step_state",
-		     span_str(step == RUNBOOK_SCRIPT ? "" : step_state_names[state]));
+	row_optional(&row, "step", span_str(step.path));
+	row_optional(&row, "step_state", span_str(step.state));
 	if (options->is_json) {
 		row_time(&row, "until", record->until_s);
 		row_number(&row, "attempts", record->attempt);
@@ -118,7 +134,7 @@ static enum exit_code print_status(const struct records_config *c, struct once_r
 
 	(void)step; /* the verb has one operand */
 	if (code == EXIT_YES)
-		print(&c->common, run, &run->record, out);
+		print(&c->common, run->key, &run->record, describe_position(run), out);
 	return code;
 }
 
@@ -211,17 +227,21 @@ static void print_listed(void *arg, const char *key, const struct request_record
 		l->counts[r->state]++;
 	if (l->omits_done && r->state == REQUEST_DONE && r->code == 0)
 		return;
-	once_run_init(&run, &l->common->store, l->store, key);
-	run.record.state = r->state;
-	run.record.attempt = r->attempt;
 	/*
 	 * A listing does not show whether a run has steps, so guess. Only the steps of an
 	 * unfinished script are needed, and its record never has an expiry time (until_s).
 	 */
-	run.record.has_steps = r->state != REQUEST_DONE && r->until_s == 0;
+	if (r->state == REQUEST_DONE || r->until_s != 0) {
+		print(l->common, key, r, no_position, l->out);
+		return;
+	}
+	once_run_init(&run, &l->common->store, l->store, key);
+	run.record.state = r->state;
+	run.record.attempt = r->attempt;
+	run.record.has_steps = true;
 	if (l->code == EXIT_YES) /* after a failure, load no more steps */
 		l->code = once_load(&run);
-	print(l->common, &run, r, l->out);
+	print(l->common, key, r, describe_position(&run), l->out);
 	once_run_release(&run);
 }
 
