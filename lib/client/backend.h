@@ -45,6 +45,9 @@ struct store_backend {
 	void (*watch_free)(struct store_watch *w);
 	void (*wake_on)(struct store *s, int fd); /* NULL if setting wake_fd is enough */
 	void (*set_liveness)(struct store *s, int fd); /* NULL if it cannot observe processes */
+	/* See client/store_space.h. Both are NULL if a server manages the space. */
+	bool (*make_room)(struct store *s);
+	enum store_result (*shrink)(struct store *s, struct err *err);
 };
 
 struct store {

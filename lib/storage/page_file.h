@@ -18,6 +18,7 @@
 
 #include "base/err.h"
 
+struct free_pages;
 struct page_file;
 struct sqlite3;
 
@@ -46,6 +47,15 @@ void page_file_unlock(struct page_file *pages);
 
 /* Return the number of frames in the WAL. The caller holds the write lock. */
 uint32_t page_file_frame_count(struct page_file *pages);
+
+/* Give back the disk blocks behind the last frame of the WAL. The caller holds the write lock. */
+void page_file_trim_wal(struct page_file *pages);
+
+/*
+ * Read these pages as zeros, until this is called with NULL. They may be holes, which have no
+ * checksum. Only VACUUM needs this, because it reads every page that it overwrites.
+ */
+void page_file_ignore(struct page_file *pages, const struct free_pages *ignored);
 
 /* Return whether this connection has synced the WAL since it last wrote to it. */
 bool page_file_is_synced(const struct page_file *pages);

@@ -94,6 +94,21 @@ const char *rows_library_version(void);
  */
 [[nodiscard]] int rows_reserve_space(struct rows *rows, uint64_t bytes, struct err *err);
 
+/* --- Disk space. No transaction may be in progress. */
+
+/*
+ * Prepare for a small deletion on a full disk. If the write-ahead log is due to be copied into the
+ * database, but the database cannot grow, let it have the log's spare blocks.
+ */
+void rows_make_room(struct rows *rows);
+
+/*
+ * Give some of the space of deleted rows back to the file system, in one short transaction. Start
+ * with *position 0. Return 1 if another call is needed, 0 at the end, or -EAGAIN if a reader may
+ * still need that space. This process must have no other handle for the same file.
+ */
+[[nodiscard]] int rows_shrink(struct rows *rows, uint64_t *position, struct err *err);
+
 /* --- Rows, which are ordered by key as by span_compare. Keys must not be empty. */
 
 struct rows_entry {

@@ -4,17 +4,21 @@
  *
  * `once gc` first lists the keys of all old runs. It then deletes them in groups, on the
  * condition that they are unchanged and have no steps. It reads and judges the others one by one.
+ * Finally, it lets the store give the space back to the disk.
  */
 #include "bin/once/record/gc.h"
 
 #include "base/mem.h"
 #include "base/num.h"
 #include "client/recipes/request_group.h"
+#include "client/store_space.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "bin/once/record/run_store.h"
 
 #include "base/banned.h"
+
+static constexpr size_t FULL_DISK_GROUP = 16; /* deletions that fit into the spare space */
 
 enum exit_code gc_delete_run(struct once_run *run, bool *is_ours)
 {
@@ -144,6 +148,20 @@ static enum exit_code collect_group(struct gc_context *c, const struct old_run *
 	return code;
 }
 
+static enum exit_code collect_runs(struct gc_context *c)
+{
+	enum exit_code code = EXIT_YES;
+
+	for (size_t i = 0, count; i < c->count && code == EXIT_YES; i += count) {
+		const size_t count_max =
+			store_make_room(c->store) ? FULL_DISK_GROUP : REQUEST_GROUP_MAX;
+
+		count = num_min(c->count - i, count_max);
+		code = collect_group(c, c->runs + i, count);
+	}
+	return code;
+}
+
 enum exit_code gc_collect(const struct gc_request *gc)
 {
 	struct gc_context c = { .request = gc, .keys = ARENA_INIT };
@@ -152,11 +170,14 @@ enum exit_code gc_collect(const struct gc_request *gc)
 
 	if (code != EXIT_YES)
 		return code;
+	(void)store_make_room(c.store); /* the listing deletes the keys of expired leases */
 	code = store_report(
 		request_record_list(c.store, ONCE_RUN_KIND, gc->prefix, add_if_old, &c, &err),
 		&err);
-	for (size_t i = 0; i < c.count && code == EXIT_YES; i += REQUEST_GROUP_MAX)
-		code = collect_group(&c, c.runs + i, num_min(c.count - i, REQUEST_GROUP_MAX));
+	if (code == EXIT_YES)
+		code = collect_runs(&c);
+	if (code == EXIT_YES && store_shrink(c.store, &err) != STORE_DONE)
+		log_warning_cause(&err, "cannot give the unused space back to the disk");
 	/* After a deletion, a failure must not look as if nothing had changed. */
 	if (c.has_deleted)
 		code = store_exit_after_write(code);

@@ -600,7 +600,8 @@ int local_keys_trim(struct local_state *l, uint64_t bytes, struct err *err)
 		if (dropped_bytes >= bytes)
 			return 1; /* more is left for another call */
 		/* This revision stays readable, because a read needs only the later changes. */
-		head->trimmed = change.revision;
+		if (change.revision > head->trimmed)
+			head->trimmed = change.revision;
 		if (change.revision > head->compacted)
 			head->compacted = change.revision;
 		count_max = KEPT_REVISIONS;
