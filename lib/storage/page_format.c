@@ -69,3 +69,10 @@ uint32_t page_format_frame_number(const uint8_t header[PAGE_FRAME_HEADER_BYTES])
 
 	return wire_u32(&w);
 }
+
+bool page_format_ends_commit(const uint8_t header[PAGE_FRAME_HEADER_BYTES])
+{
+	struct wire w = wire_reader(span_of(header + sizeof(uint32_t), sizeof(uint32_t)));
+
+	return wire_u32(&w) != 0; /* the size of the database after the commit */
+}

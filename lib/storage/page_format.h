@@ -37,4 +37,7 @@ bool page_format_is_intact(const uint8_t page[PAGE_BYTES], uint32_t number);
 /* Return the page number in the header of a WAL frame. */
 uint32_t page_format_frame_number(const uint8_t header[PAGE_FRAME_HEADER_BYTES]);
 
+/* Return whether the WAL frame with this header is the last one of a commit. */
+bool page_format_ends_commit(const uint8_t header[PAGE_FRAME_HEADER_BYTES]);
+
 #endif
