@@ -5,6 +5,7 @@
  *	job_table.c	the public interface, and job_table_advance
  *	job_store.c	the state directory: recovery, syncs and retention
  *	job_run.c	starting commands and collecting their results
+ *	job_flush.c	the flush of the file systems after the command of a direct job
  *	job_watch.c	subscriptions to the output and result of a job
  *	keyed_call.c	the jobs that record calls with an idempotency key
  *	job_resolve.c	an operator's answers for jobs whose outcome is unknown
@@ -93,8 +94,9 @@ struct live_job {
 	size_t input_sent, input_consumed;
 	bool is_feeding;
 	bool began_after_shutdown; /* the server has outlived it, so it was a stray signal */
-	bool has_flush; /* its command has exited, and `poll` watches `flush` until the job ends */
-	struct flush flush;
+	bool has_exited; /* its command has exited, and its result needs a flush */
+	uint64_t exited_ms;
+	struct job_flush *flush; /* which other jobs may share; NULL until it has begun */
 	struct flush_baseline baseline; /* from the start of a direct job's command */
 	bool awaits_start_sync; /* it has waited, and CALL_JOB_RUNNING is not durable yet */
 };
@@ -116,6 +118,9 @@ struct job_table {
 	void *idle_arg;
 	bool is_draining;
 	bool has_warned; /* a failure of the disk has been logged and persists */
+	struct flusher flusher;
+	struct job_flush *flush; /* the one that the flusher is serving, or NULL */
+	uint64_t flusher_closes_at_ms;
 
 	/* The state directory. dir_fd is -1 until it has been opened and locked. */
 	int dir_fd, lock_fd, spool_fd;
@@ -246,6 +251,17 @@ void job_run_watch(struct live_job *j, int events_fd, const char *event);
 
 /* End the job of a call whose command has not started, and never will. */
 void job_run_abandon_call(struct live_job *j);
+
+/* --- job_flush.c */
+
+/* Return the state of the flush for a job whose command has exited, and start it when it is due. */
+enum flush_state job_flush_check(struct live_job *j);
+
+/* Give up the job's share of a flush, if it has one. */
+void job_flush_leave(struct live_job *j);
+
+/* Let the flusher's child exit if it is no longer needed. */
+void job_flush_advance(struct job_table *t);
 
 /* --- job_watch.c */
 

@@ -124,48 +124,20 @@ static bool on_direct_output(void *arg, int stream, struct span piece)
 	return j->submitter == NULL || job_watch_pass(j->submitter, stream, piece);
 }
 
-static void on_flush_event(void *arg, unsigned events)
-{
-	struct live_job *j = arg;
-
-	(void)events;
-	loop_poll_free(j->poll);
-	j->poll = NULL;
-	job_table_wake(j->table, JOB_WAKE_NOW);
-}
-
 /*
- * Check on the flush of the file systems that follows the command of a direct job, without
- * blocking. End the job with its result if the flush is done, or as unknown if the flush has failed
- * or the job is canceled. Otherwise arrange to be called again.
+ * End a direct job with its result if the flush that follows its command is done, or as unknown if
+ * the flush has failed or the job is canceled.
  */
 static void await_flush(struct live_job *j)
 {
-	struct loop *loop = j->table->config.loop;
-	enum flush_state state;
+	const enum flush_state state = job_flush_check(j);
 
-	/*
-	 * Check if no poll is waiting for the flush, if its warning about slowness is due, or if
-	 * the job is canceled.
-	 */
-	if (j->poll == NULL || flush_due_ms(&j->flush) == 0 || j->record.is_canceled) {
-		loop_poll_free(j->poll); /* flush_check may close the descriptor */
-		j->poll = NULL;
-		state = flush_check(&j->flush);
-		if (state == FLUSH_DONE) {
-			j->record.info.state = CALL_JOB_EXITED;
-			job_finish(j, JOB_REPORT_AT_ONCE);
-			return;
-		}
-		if (state == FLUSH_UNCONFIRMED || j->record.is_canceled) {
-			finish_unknown(j, "the file systems were not flushed");
-			return;
-		}
-		j->poll = loop_poll_new(loop, j->flush.fd, on_flush_event, j);
-		if (j->poll != NULL)
-			loop_poll_set(j->poll, LOOP_READABLE);
+	if (state == FLUSH_DONE) {
+		j->record.info.state = CALL_JOB_EXITED;
+		job_finish(j, JOB_REPORT_AT_ONCE);
+	} else if (state == FLUSH_UNCONFIRMED || j->record.is_canceled) {
+		finish_unknown(j, "the file systems were not flushed");
 	}
-	job_table_wake(j->table, loop_now_ms(loop) + JOB_RETRY_MS);
 }
 
 /*
@@ -196,8 +168,8 @@ static void on_direct_end(void *arg, const struct call_end *end)
 		return;
 	}
 	j->command = NULL;
-	j->has_flush = true;
-	flush_start(&j->flush, &j->baseline, JOB_SYNC_OPT_OUT);
+	j->has_exited = true;
+	j->exited_ms = loop_now_ms(j->table->config.loop);
 	job_table_wake(j->table, JOB_WAKE_NOW);
 }
 
@@ -757,7 +729,7 @@ void job_run_advance(struct live_job *j)
 		check_runner(j);
 	}
 	/* The command of a direct job has exited, and the file systems are being flushed. */
-	if (j->phase == JOB_PHASE_RUNNING && j->has_flush)
+	if (j->phase == JOB_PHASE_RUNNING && j->has_exited)
 		await_flush(j);
 	/* A direct job that had to wait may start once its state "running" is durable. */
 	if (j->awaits_start_sync && j->command != NULL && job_await_sync(j)) {

@@ -79,8 +79,7 @@ void job_free(struct live_job *j)
 	LIST_UNLINK(j);
 	loop_poll_free(j->poll);
 	fd_release(j->events_fd);
-	if (j->has_flush)
-		flush_release(&j->flush);
+	job_flush_leave(j);
 	flush_baseline_release(&j->baseline);
 	buf_release(&j->arguments);
 	buf_release(&j->input);
@@ -175,7 +174,7 @@ void job_finish(struct live_job *j, bool reports_at_once)
 	 * Do not log what the executor logs itself: a keyed call to this process, or a direct job
 	 * that was passed to the executor (it has a command, or the flush that follows one).
 	 */
-	if (j->command == NULL && !j->has_flush && !j->is_executor_call)
+	if (j->command == NULL && !j->has_exited && !j->is_executor_call)
 		log_end(t, info);
 	j->command = NULL;
 	turn_free(j->turn);
@@ -343,6 +342,7 @@ void job_table_advance(void *table)
 		next = j->next;
 		advance_job(j);
 	}
+	job_flush_advance(t);
 	job_store_advance(t);
 	has_unanswered_submitter = job_watch_advance_all(t);
 	/* A drain is complete when every submitter has an answer and every direct job has ended. */
@@ -1090,6 +1090,7 @@ void job_table_free(struct job_table *t)
 			save(j);
 	job_watch_free_all(t);
 	job_store_close(t);
+	flusher_close(&t->flusher);
 	loop_timer_free(t->timer);
 	mem_free(t->dir);
 	mem_free(t->rpc);

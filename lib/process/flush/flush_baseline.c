@@ -71,6 +71,23 @@ void flush_baseline_release(struct flush_baseline *b)
 	*b = (struct flush_baseline){};
 }
 
+static bool is_same_mount(const struct flush_baseline_mount *a,
+			  const struct flush_baseline_mount *b)
+{
+	return a->id == b->id && a->device == b->device && a->error_count == b->error_count &&
+	       a->state == b->state && a->is_mount_read_only == b->is_mount_read_only;
+}
+
+bool flush_baseline_equal(const struct flush_baseline *a, const struct flush_baseline *b)
+{
+	if (a->count != b->count)
+		return false;
+	for (size_t i = 0; i < a->count; i++)
+		if (!is_same_mount(&a->mounts[i], &b->mounts[i]))
+			return false;
+	return true;
+}
+
 const struct flush_baseline_mount *flush_baseline_find(const struct flush_baseline *b,
 						       uint64_t device)
 {

@@ -37,6 +37,9 @@ void flush_baseline_refresh(struct flush_baseline *b);
 /* Free the entries, and leave *b empty. */
 void flush_baseline_release(struct flush_baseline *b);
 
+/* Return whether a flush gives the same result for both baselines. */
+bool flush_baseline_equal(const struct flush_baseline *a, const struct flush_baseline *b);
+
 /* Return the first mount of a device, or NULL if the device was not mounted. */
 const struct flush_baseline_mount *flush_baseline_find(const struct flush_baseline *b,
 						       uint64_t device);

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # A result waits for the flush of the file systems, and is unknown without it.
-# shellcheck disable=SC2154 # set by run and setup
+# shellcheck disable=SC2016,SC2154 # eval expands its text; run and setup set variables
 # bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
@@ -51,4 +51,35 @@ teardown()
 		stop_server
 		rm hung secret
 	done
+}
+
+flush_count_is()
+{
+	wc -l <hung | grep -qx "$1"
+}
+
+@test "slow flush: a webhook does not rely on a flush that began before its command" {
+	start 'webhook-reply = output' 'concurrency = 2'
+	bearer first -d '' 3>&- &
+	wait_until 30 flush_count_is 1
+	bearer second -d '' 3>&- &
+	wait_until 30 flush_count_is 2
+	kill -KILL "$(head -n 1 hung)"
+	wait_until 30 eval 'rpc jobs "$server" | grep -qw unknown'
+	rm hung
+	wait "$!"
+	wait_until 30 eval '! rpc jobs "$server" | grep -qw running'
+	assert_equal "$(rpc jobs "$server" | grep -cw unknown)" 1
+}
+
+@test "slow flush: the child that flushes for webhooks exits when the server is idle" {
+	start 'webhook-reply = output'
+	bearer k -d '' 3>&- &
+	wait_until 30 flush_count_is 1
+	child=$(<hung)
+	rm hung
+	wait "$!"
+	wait_until 30 test ! -e "/proc/$child"
+	bearer later -d ''
+	assert_equal "$code" 200
 }
