@@ -48,6 +48,9 @@ void page_file_unlock(struct page_file *pages);
 /* Return the number of frames in the WAL. The caller holds the write lock. */
 uint32_t page_file_frame_count(struct page_file *pages);
 
+/* Return the bytes that a checkpoint would add to the database. The caller holds the write lock. */
+uint64_t page_file_pending_growth(struct page_file *pages);
+
 /* Give back the disk blocks behind the last frame of the WAL. The caller holds the write lock. */
 void page_file_trim_wal(struct page_file *pages);
 

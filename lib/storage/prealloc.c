@@ -24,11 +24,18 @@ enum {
 	COPIES = 2 /* SQLite writes data to its WAL and then to the database */
 };
 
-static bool has_free(const char *path, uint64_t bytes)
+bool prealloc_has_free(const char *path, uint64_t bytes)
 {
 	struct statvfs fs;
 
 	return statvfs(path, &fs) < 0 || (uint64_t)fs.f_bavail * fs.f_frsize >= bytes;
+}
+
+uint64_t prealloc_allocated_bytes(const char *path)
+{
+	struct stat st;
+
+	return stat(path, &st) < 0 ? 0 : (uint64_t)st.st_blocks * BLOCK_BYTES;
 }
 
 int prealloc_reserve(const char *path, uint64_t bytes, struct err *err)
@@ -40,7 +47,7 @@ int prealloc_reserve(const char *path, uint64_t bytes, struct err *err)
 	 * Refuse a large write unless the disk has room for it, in both the WAL and the database,
 	 * in addition to the spare blocks.
 	 */
-	if (bytes > SPARE_BYTES / 2 && !has_free(path, COPIES * bytes + SPARE_BYTES))
+	if (bytes > SPARE_BYTES / 2 && !prealloc_has_free(path, COPIES * bytes + SPARE_BYTES))
 		return err_set_errno(err, -ENOSPC);
 	if (stat(path, &st) < 0)
 		return 0;

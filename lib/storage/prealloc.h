@@ -16,4 +16,10 @@
  */
 [[nodiscard]] int prealloc_reserve(const char *path, uint64_t bytes, struct err *err);
 
+/* Return whether the file's disk has this many free bytes, or does not tell. */
+bool prealloc_has_free(const char *path, uint64_t bytes);
+
+/* Return the disk space of a file, with its spare blocks, or 0 after an error. */
+uint64_t prealloc_allocated_bytes(const char *path);
+
 #endif

@@ -79,3 +79,13 @@ groups_requests()
 		done
 	done
 }
+
+@test "costs: a commit of a local store is one write, and a batch makes few checkpoints" {
+	needs_strace
+	export HOLDFAST_STORE=local:$PWD/store.db
+	once first -- true
+	seq 100 | strace -o calls -y -e trace=pwrite64,fdatasync once each -q --no-sync b -- true
+	# Each item has a claim and a result.
+	assert_compare "$(grep -c '^pwrite64(.*-wal>' calls)" -lt 250
+	assert_compare "$(grep -c '^fdatasync(.*store.db>' calls)" -lt 8
+}

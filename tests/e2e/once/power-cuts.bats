@@ -64,3 +64,14 @@ teardown()
 	cut_power disk
 	cmp expected disk/orders
 }
+
+@test "a store on that disk keeps its results, also after gc has shrunk it" {
+	export HOLDFAST_STORE=local:$PWD/disk/store.db
+	seq 50 | once each -q --no-sync old -- printf %040000d >/dev/null
+	seq 50 | once each -q --no-sync new -- true
+	cut_power disk
+	assert_equal "$(once gc --older 0 old/ | wc -l)" 50
+	cut_power disk
+	assert_equal "$(once list | cut -d / -f 1 | uniq -c | xargs)" '50 new'
+	assert_compare "$(stat -c %s disk/store.db)" -lt 200000
+}
