@@ -240,7 +240,7 @@ print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_inblock)' "$@"
 	assert_output_has $'unprotected_files\t0'
 }
 
-@test "ckcheck update: fails if the mount point or the link of the recovery directory leads nowhere" {
+@test "ckcheck update: fails if the path or link of the recovery directory leads nowhere" {
 	local options
 
 	for options in '--recovery-dir disk/R' ''; do
