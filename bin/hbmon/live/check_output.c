@@ -4,16 +4,12 @@
  */
 #include "bin/hbmon/live/check_output.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/limit.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "os/fd.h"
-#include "os/fs/file.h"
+#include "os/fs/spill_file.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -32,20 +28,10 @@ static bool has_one_destination(void)
 	       output.st_dev == error.st_dev && output.st_ino == error.st_ino;
 }
 
-/* Create a temporary file, in memory if the disk is full. */
 static int open_file(int *fd)
 {
-	int r = file_open_temporary();
-
-	if (r < 0)
-		return r;
-	*fd = r;
-	/* Reserve one byte to find out whether the disk has room. */
-	if (fallocate(*fd, FALLOC_FL_KEEP_SIZE, 0, 1) == 0 || (errno != ENOSPC && errno != EDQUOT))
-		return 0;
-	fd_release(*fd);
-	*fd = memfd_create("check", MFD_CLOEXEC);
-	return *fd < 0 ? -errno : 0;
+	*fd = spill_file_open();
+	return *fd < 0 ? *fd : 0;
 }
 
 int check_output_open(struct check_output *o)
@@ -83,10 +69,15 @@ struct pollfd check_output_event(const struct check_output *o, int stream)
 
 static bool store_piece(struct check_output *o, int stream, int fd)
 {
-	char piece[PIECE_BYTES];
-	int64_t n = child_pipes_read(&o->pipes, stream, piece, sizeof(piece));
-	int r = n > 0 ? fd_write(fd, span_of(piece, (size_t)n)) : 0;
+	char *piece = mem_alloc(PIECE_BYTES); /* on the stack, each page would be probed */
+	int64_t n = child_pipes_read(&o->pipes, stream, piece, PIECE_BYTES);
+	int r = 0;
 
+	if (n > 0) {
+		(void)!spill_file_prepare(fd, (size_t)n); /* with a full disk, it stays in memory */
+		r = fd_write(fd, span_of(piece, (size_t)n));
+	}
+	mem_free(piece);
 	if (r < 0)
 		o->write_errors[stream] = r;
 	return n > 0;
@@ -114,12 +105,12 @@ void check_output_end(struct check_output *o, bool has_succeeded)
 
 static int copy_file(int from, int to)
 {
-	char *block = mem_zalloc(1, LIMIT_BLOCK_BYTES);
+	char *block = mem_alloc(PIECE_BYTES);
 	struct stat st;
 	int r = fd_stat(from, &st);
 
-	for (uint64_t at = 0; r == 0 && at < (uint64_t)st.st_size; at += LIMIT_BLOCK_BYTES) {
-		size_t size = (size_t)num_min((uint64_t)st.st_size - at, LIMIT_BLOCK_BYTES);
+	for (uint64_t at = 0; r == 0 && at < (uint64_t)st.st_size; at += PIECE_BYTES) {
+		size_t size = (size_t)num_min((uint64_t)st.st_size - at, PIECE_BYTES);
 		int64_t n = fd_read_at(from, block, size, at);
 
 		r = n < 0 ? (int)n : fd_write(to, span_of(block, (size_t)n));

@@ -18,7 +18,7 @@
 #include "base/mem.h"
 #include "os/clock.h"
 #include "os/fd.h"
-#include "os/fs/file.h"
+#include "os/fs/spill_file.h"
 #include "os/log.h"
 #include "process/child_run.h"
 
@@ -102,7 +102,7 @@ bool held_output_is_emptied(void)
 int held_output_open(struct held_output *h)
 {
 	assert(h->fd < 0);
-	h->fd = file_open_temporary();
+	h->fd = spill_file_open();
 	h->report_ms = clock_now_ms() + FIRST_REPORT_MS;
 	return h->fd < 0 ? h->fd : 0;
 }

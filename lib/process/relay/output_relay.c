@@ -14,8 +14,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/mem.h"
 #include "base/printable.h"
 #include "os/fd.h"
+#include "os/fs/spill_file.h"
 #include "os/log.h"
 #include "os/terminal.h"
 #include "process/supervisor/shelter.h"
@@ -46,6 +48,8 @@ static int close_sink(struct output_sink *sink)
 /* Write what the destination accepts now, and return the rest. After an error, discard that. */
 static struct span write_some(struct output_sink *sink, struct span bytes)
 {
+	if (bytes.len > 0 && sink->error == 0)
+		sink->error = spill_file_prepare(sink->writer.fd, bytes.len); /* for held output */
 	while (bytes.len > 0 && sink->error == 0) {
 		const int64_t n = shared_writer_write(&sink->writer, bytes);
 
@@ -134,31 +138,32 @@ static bool has_lost_reader(struct output_relay *r, int stream)
 	return sink_of(r, stream)->error == -EPIPE;
 }
 
-/* Read, capture and forward one piece. Return false if none is available. */
-static bool read_piece(struct output_relay *r, int stream)
+static void relay_piece(struct output_relay *r, int stream, struct span piece)
 {
-	char piece[PIECE_BYTES];
-	int64_t n = child_pipes_read(&r->pipes, stream, piece, sizeof(piece));
-
-	if (n == 0 && !r->pipes.is_held) /* a held pipe is left to output_relay_close */
-		child_pipes_close(&r->pipes, stream);
-	if (n <= 0)
-		return false;
-	output_capture_add(stream == STDOUT_FILENO ? r->config.out : r->config.err,
-			   span_of(piece, (size_t)n));
+	output_capture_add(stream == STDOUT_FILENO ? r->config.out : r->config.err, piece);
 	if (r->config.ends != NULL)
-		output_capture_add(&r->config.ends[stream - STDOUT_FILENO],
-				   span_of(piece, (size_t)n));
+		output_capture_add(&r->config.ends[stream - STDOUT_FILENO], piece);
 	if (r->config.on_output != NULL)
-		forward(sink_of(r, stream),
-			r->config.on_output(r->config.arg, stream, span_of(piece, (size_t)n)));
-	else
-		forward(sink_of(r, stream), span_of(piece, (size_t)n));
+		piece = r->config.on_output(r->config.arg, stream, piece);
+	forward(sink_of(r, stream), piece);
 	if (r->config.passes_broken_pipe && has_lost_reader(r, stream)) {
 		r->is_broken = true;
 		child_pipes_close(&r->pipes, stream);
 	}
-	return true;
+}
+
+/* Read, capture and forward one piece. Return false if none is available. */
+static bool read_piece(struct output_relay *r, int stream)
+{
+	char *piece = mem_alloc(PIECE_BYTES); /* on the stack, each page would be probed */
+	const int64_t n = child_pipes_read(&r->pipes, stream, piece, PIECE_BYTES);
+
+	if (n == 0 && !r->pipes.is_held) /* a held pipe is left to output_relay_close */
+		child_pipes_close(&r->pipes, stream);
+	if (n > 0)
+		relay_piece(r, stream, span_of(piece, (size_t)n));
+	mem_free(piece);
+	return n > 0;
 }
 
 int output_relay_open(struct output_relay *r, struct output_relay_config config)

@@ -64,9 +64,19 @@ holds_data()
 	assert_equal "$(sqlite3 db '.indexes t')" i
 }
 
+@test "held output of any size arrives whole, wherever it is moved from memory to TMPDIR" {
+	local size print='head -c 1 data; tail -c +2 data'
+
+	for size in 1 65535 65536 65537 300000; do
+		head -c $size /dev/urandom >data
+		once try --retries 1 -- sh -c "$print" </dev/null | cmp - data
+		hbmon until -c "$print" | cmp - data
+	done
+}
+
 @test "the error for a full temporary directory names TMPDIR" {
 	with_tmp size=4k true || skip_denied mounts
-	seq 5000 >data
+	seq 50000 >data # more than is held in memory
 	run -74 with_tmp size=4k ckcheck pipe "$(sha256sum <data | cut -c -64)" <data
 	assert_output_has TMPDIR
 	run -74 --separate-stderr with_tmp size=4k once --retries 1 k -- cat data </dev/null

@@ -95,6 +95,7 @@ is_gone()
 	"$@" 0 "${UNTIL[@]}" -c 'seq 100000 >&2' 2>err
 	grep -q 'warning: cannot buffer' err
 	assert_equal "$("$@" 65536 "${UNTIL[@]}" -- echo a)" a
+	"$@" 65536 "${UNTIL[@]}" -- seq 100000 | cmp - <(seq 100000)
 }
 
 @test "hbmon until: a check that cannot be set up gives 74" {
