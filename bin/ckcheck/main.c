@@ -49,6 +49,7 @@ static const struct opt_tool tool = {
 		   "  ckcheck fetch -C v2 v2.sums https://example.org/v2/\n"
 		   "  ckcheck diff photos /mnt/backup/photos",
 	.verbs = verbs,
+	.lazy_verbs = "sum check diff test",
 	.groups = groups,
 	.examples = "ckcheck sum -r -o SHA256SUMS photos\n"
 		    "ckcheck check -q SHA256SUMS\n"

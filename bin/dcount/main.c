@@ -25,6 +25,7 @@ static const struct opt_tool tool = {
 	.name = "dcount",
 	.summary = "Share counters, sequences and limits between processes and hosts.",
 	.verbs = verbs,
+	.lazy_verbs = "*",
 	.groups = groups,
 	.examples = "dcount incr visits\n"
 		    "dcount next --id order-17 invoice\n"

@@ -24,6 +24,7 @@ static const struct opt_tool tool = {
 	.name = "dlock",
 	.summary = "Run a command under a lock, on one host or many.",
 	.verbs = verbs,
+	.lazy_verbs = "*",
 	.shows_default_options = true,
 	.groups = groups,
 	.examples = "dlock deploy -- ./deploy.sh\n"

@@ -25,6 +25,7 @@ static const struct opt_tool tool = {
 	.name = "hbmon",
 	.summary = "Detect failed services, hosts and jobs with probes and heartbeats.",
 	.verbs = verbs,
+	.lazy_verbs = "wait until probe status report",
 	.groups = groups,
 	.examples = "hbmon wait http://app:8080/health && ./smoke-test\n"
 		    "hbmon until --wait 5m -- pg_isready -h db\n"

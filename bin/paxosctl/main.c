@@ -33,6 +33,7 @@ static const struct opt_tool tool = {
 	.name = "paxosctl",
 	.summary = "Read, write and watch the keys of a store, and manage it.",
 	.verbs = verbs,
+	.lazy_verbs = "get put del watch txn decide elect lease health status",
 	.groups = groups,
 	.examples = "paxosctl put color red\n"
 		    "paxosctl watch --now --prefix web/\n"

@@ -27,6 +27,7 @@ static const struct opt_tool tool = {
 	.name = "rpc",
 	.summary = "Run commands on other hosts, and offer local commands to remote clients.",
 	.verbs = verbs,
+	.lazy_verbs = "call list jobs ping stat",
 	.groups = groups,
 	.examples = "rpc serve -l '*:7070' -k /etc/rpc.key -m 'count=wc -l'\n"
 		    "rpc call -k /etc/rpc.key web1 count <access.log\n"

@@ -280,6 +280,11 @@ struct opt_tool {
 	 * in ./check.
 	 */
 	const char *default_verb;
+	/*
+	 * The verbs that load each library of os/required_library only at its first use, separated
+	 * by spaces, or "*" for all. That use must precede the first change that the verb makes.
+	 */
+	const char *lazy_verbs;
 	bool shows_default_options; /* --help lists the options of the default verb */
 	const struct opt_group *groups; /* NULL: all verbs are listed under one heading */
 	const char *examples; /* lines for the end of --help, each ending in a newline; or NULL */

@@ -54,6 +54,11 @@ struct dynlib {
 
 int dynlib_load_once(struct dynlib *lib, struct err *err); /* private */
 
+static inline bool dynlib_is_loaded(const struct dynlib *lib)
+{
+	return atomic_load_explicit(&lib->state, memory_order_acquire) == DYNLIB_LOADED;
+}
+
 /*
  * Load the library and fill in its function pointers, unless that has been done. Return 0, or
  * -ELIBACC if it is not installed, it lacks a function, or no descriptor is free. Only in the last
@@ -61,9 +66,7 @@ int dynlib_load_once(struct dynlib *lib, struct err *err); /* private */
  */
 static inline int dynlib_load(struct dynlib *lib, struct err *err)
 {
-	return atomic_load_explicit(&lib->state, memory_order_acquire) > 0
-		       ? 0
-		       : dynlib_load_once(lib, err);
+	return dynlib_is_loaded(lib) ? 0 : dynlib_load_once(lib, err);
 }
 
 #endif

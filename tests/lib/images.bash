@@ -4,7 +4,7 @@
 # add_libraries FILE: copy the libraries of a program, if it has any, and their loader.
 add_libraries()
 {
-	ldd "$1" 2>/dev/null | grep -o '/[^ ]*' | xargs -r cp -L --parents -t image
+	"$HOLDFAST_SOURCE/tests/lib/libraries-of" "$1" | xargs -r cp -L --parents -t image
 }
 
 # add_programs NAME...

@@ -280,17 +280,13 @@ add_volume()
 # create_root DIRECTORY PROGRAM...: create a tree with busybox, the programs and their libraries.
 create_root()
 {
-	local root=$1 busybox=$HOLDFAST_SOURCE/build/unpacked/busybox/root name loaded
+	local root=$1 busybox=$HOLDFAST_SOURCE/build/unpacked/busybox/root name
 
 	shift
 	busybox=$(PATH=$busybox/bin:$busybox/usr/bin:$PATH command -v busybox)
 	mkdir -p "$root"/{bin,app}
 	cp "$busybox" "$@" "$root/bin"
-	# The tools load these libraries on demand.
-	mapfile -t loaded < <(ldconfig -p |
-		awk '$1 ~ /^lib(ssl|curl|pq|sqlite3)\.so\./ { print $NF }')
-	{ ldd "$busybox" "$@" "${loaded[@]}" | grep -v ':$' || :; } | grep -o '/[^ ]*' | sort -u |
-		xargs cp -L --parents -t "$root" "${loaded[@]}"
+	"$HOLDFAST_SOURCE/tests/lib/libraries-of" "$busybox" "$@" | xargs cp -L --parents -t "$root"
 	for name in $("$busybox" --list | grep -vx busybox); do
 		ln -s busybox "$root/bin/$name"
 	done

@@ -30,7 +30,7 @@ guests_init()
 		echo "ok - ${0##*/} # SKIP the guests need programs for x86_64"
 		exit
 	fi
-	# The tools load these libraries at run time. Those that they are linked with are copied.
+	# The other libraries of the tools are copied.
 	HOSTS_INSTALLED+=,libcurl4,libsqlite3-0
 	hosts_init
 	trap guests_cleanup EXIT
@@ -43,7 +43,7 @@ guests_init()
 	rm -r "$GUEST_ROOT"/var/{cache,lib}/apt
 
 	make -s install DESTDIR="$GUEST_ROOT" PREFIX=/usr/local >/dev/null
-	for library in $(ldd "$GUEST_ROOT"/usr/local/bin/* | awk '$3 ~ /^\// { print $3 }'); do
+	for library in $(tests/lib/libraries-of "$GUEST_ROOT"/usr/local/bin/*); do
 		[ -e "$GUEST_ROOT$library" ] || cp "$library" "$GUEST_ROOT$library"
 	done
 	cp tests/system/{serve-steps,*.bash} "$GUEST_ROOT/root/"

@@ -5,12 +5,11 @@
 #include "bin/ckcheck/scan/name_fold.h"
 
 #include <limits.h>
-#include <unicase.h>
-#include <uninorm.h>
 
 #include "base/invisible.h"
 #include "base/utf8.h"
 #include "bin/ckcheck/scan/unicode_names.h"
+#include "bin/ckcheck/scan/unistring_library.h"
 
 #include "base/banned.h"
 
@@ -73,8 +72,9 @@ static void add_caseless(struct buf *out, struct span name)
 		return;
 	}
 	/* The result of a possible path always fits, so the library allocates none. */
-	if (name.len <= PATH_MAX && u8_casefold((const uint8_t *)name.data, name.len, NULL,
-						UNINORM_NFD, folded, &size) == folded)
+	if (name.len <= PATH_MAX &&
+	    unistring()->u8_casefold((const uint8_t *)name.data, name.len, NULL,
+				     unistring()->uninorm_nfd, folded, &size) == folded)
 		name = span_of(folded, size);
 	buf_add(out, name);
 }

@@ -13,17 +13,17 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <uninorm.h>
-#include <unistr.h>
 
 #include "base/buf.h"
 #include "base/limit.h"
 #include "base/mem.h"
+#include "base/utf8.h"
 #include "codec/hash/xxh.h"
 #include "collections/compare.h"
 #include "os/fs/directory.h"
 #include "os/log.h"
 #include "bin/ckcheck/scan/name_fold.h"
+#include "bin/ckcheck/scan/unistring_library.h"
 
 #include "base/banned.h"
 
@@ -72,10 +72,11 @@ static bool add_normalized(struct buf *to, struct span component)
 	size_t size = sizeof(result);
 
 	/* u8_normalize would map all invalid bytes to the same character. */
-	if (component.len > COMPONENT_BYTES_MAX || u8_check(bytes, component.len) != NULL)
+	if (component.len > COMPONENT_BYTES_MAX || !utf8_is_valid(component))
 		return false;
 	/* The result always fits, so the library allocates none. */
-	if (u8_normalize(UNINORM_NFD, bytes, component.len, result, &size) != result)
+	if (unistring()->u8_normalize(unistring()->uninorm_nfd, bytes, component.len, result,
+				      &size) != result)
 		return false;
 	buf_add(to, span_of(result, size));
 	return buf_error(to) == 0;

@@ -6,6 +6,7 @@
 #include "bin/ckcheck/verbs/sum.h"
 
 #include "net/http/download.h"
+#include "os/required_library.h"
 #include "bin/ckcheck/scan/algorithms.h"
 #include "bin/ckcheck/sum/sum.h"
 #include "bin/ckcheck/verbs/common_options.h"
@@ -27,6 +28,8 @@ static enum exit_code sum_run(const void *config, struct opt_operands operands, 
 
 	if ((operands.count > 0 || !c->is_recursive) && !inputs_check(operands, c->hmac))
 		return EXIT_USAGE;
+	if (c->output != nullptr)
+		required_library_load_all(); /* before the temporary file is created */
 	return sum_write_manifest(config, operands, out);
 }
 

@@ -83,6 +83,7 @@ enum exit_code block_file_open(struct block_file *file, struct block *out)
 	struct span owner;
 	int64_t size;
 
+	crc_load(); /* before a block is reserved */
 	*out = (struct block){ .next = 1, .last = 0 };
 	file->fd = announced_lock_path(file->path, O_RDWR | O_CREAT, 0666);
 	size = file->fd < 0 ? file->fd : fd_read_full(file->fd, bytes, sizeof(bytes));

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/num.h"
+#include "codec/hash/sha256.h"
 #include "core/kv/request/limit.h"
 #include "os/log.h"
 #include "os/terminal.h"
@@ -26,6 +27,7 @@ enum exit_code once_open(struct once_run *run, const struct store_options *optio
 		log_error("invalid key: must be 1 to %d bytes", LIMIT_NAME_BYTES);
 		return EXIT_USAGE;
 	}
+	sha256_load(); /* a step can arrive at any time after the claim */
 	code = store_open_or_log(&s, options);
 	if (code == EXIT_YES)
 		once_run_init(run, options, s, key);

@@ -18,6 +18,7 @@ static void count_piece(struct output_count *count, int stream, struct span piec
 
 void resumed_output_rewind(struct resumed_output *o)
 {
+	crc_load(); /* before the first attempt has run the command */
 	o->received = (struct output_count){ .checksum = 0 };
 }
 

@@ -30,6 +30,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/printable.h"
+#include "codec/crc/crc.h"
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
@@ -696,6 +697,7 @@ int job_runner_main(int count, char **args)
 		log_error("%s is for internal use by rpc serve", JOB_RUNNER_OPTION);
 		return EXIT_USAGE;
 	}
+	crc_load(); /* for the job store, before the command starts */
 	(void)prctl(PR_SET_NAME, "holdfast-job"); /* `killall rpc` is meant for the server */
 	runner = mem_zalloc(1, sizeof(*runner));
 	for (int i = 0; i < FD_COUNT; i++)

@@ -10,6 +10,9 @@
 
 #include "base/span.h"
 
+/* Load the library of these functions now, or exit (see os/required_library.h). */
+void crc_load(void);
+
 /*
  * Update the CRC-32 of gzip, zip and PNG (reflected, polynomial 0x04c11db7). The check value for
  * "123456789" is cbf43926.

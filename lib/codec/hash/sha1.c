@@ -4,9 +4,8 @@
 #include "codec/hash/sha1.h"
 
 #include <endian.h>
-#include <nettle/sha1.h>
 
-#include "codec/hash/nettle_end.h"
+#include "codec/hash/nettle_library.h"
 
 #include "base/banned.h"
 
@@ -14,10 +13,10 @@ void sha1(struct span text, uint32_t words[static 5])
 {
 	struct sha1_ctx context;
 
-	sha1_init(&context);
+	nettle()->sha1_init(&context);
 	if (text.len > 0)
-		sha1_update(&context, text.len, (const uint8_t *)text.data);
-	NETTLE_END(sha1_digest, &context, SHA1_DIGEST_SIZE, (uint8_t *)words);
+		nettle()->sha1_update(&context, text.len, (const uint8_t *)text.data);
+	NETTLE_END(nettle()->sha1_digest, &context, SHA1_DIGEST_SIZE, (uint8_t *)words);
 	for (size_t i = 0; i < 5; i++)
 		words[i] = be32toh(words[i]);
 }

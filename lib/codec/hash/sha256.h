@@ -32,6 +32,9 @@ struct sha256 {
 	struct sha256_ctx context;
 };
 
+/* Load the library of these functions now, or exit (see os/required_library.h). */
+void sha256_load(void);
+
 /* Return the initial state. */
 struct sha256 sha256_start(void);
 

@@ -63,6 +63,9 @@ ProtobufCMessage *message_empty(const ProtobufCMessageDescriptor *type, struct a
 /* Append the message as a JSON object, without a newline. Use buf_error to detect overflow. */
 void message_write(struct buf *out, const ProtobufCMessage *message);
 
+/* Return the value of an enum that has this number, or NULL. */
+const ProtobufCEnumValue *message_enum_value(const ProtobufCEnumDescriptor *type, int number);
+
 /* Convert an API integer to unsigned, treating a negative value as 0 (unset). */
 static inline uint64_t message_number(int64_t number)
 {

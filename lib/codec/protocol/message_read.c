@@ -147,6 +147,20 @@ static int read_integer(struct message_reader *r, const ProtobufCFieldDescriptor
 		       display_length(value.raw), value.raw.data, go_type_name(field, name));
 }
 
+/*
+ * The generated descriptors refer to this symbol of protobuf-c. With it, the tools that speak only
+ * JSON need not load that library.
+ */
+[[gnu::weak]] const char protobuf_c_empty_string[] = "";
+
+const ProtobufCEnumValue *message_enum_value(const ProtobufCEnumDescriptor *type, int number)
+{
+	for (unsigned i = 0; i < type->n_values; i++)
+		if (type->values[i].value == number)
+			return &type->values[i];
+	return NULL;
+}
+
 static const ProtobufCEnumValue *find_enum(const ProtobufCEnumDescriptor *type, struct span name)
 {
 	for (unsigned i = 0; i < type->n_values; i++)
@@ -178,9 +192,9 @@ static int read_enum(struct message_reader *r, const ProtobufCFieldDescriptor *f
 			       go_type_name(field, name));
 	} else {
 		/* Unlike the gateway, reject unknown values, so that callers never see them. */
-		found = protobuf_c_enum_descriptor_get_value(field->descriptor, (int)number);
+		found = message_enum_value(field->descriptor, (int)number);
 		if (found == NULL && is_sort_order) /* clients send unknown orders to mean NONE */
-			found = protobuf_c_enum_descriptor_get_value(field->descriptor, 0);
+			found = message_enum_value(field->descriptor, 0);
 	}
 	if (found == NULL)
 		return err_set(r->err, -EBADMSG, "unknown value \"%.*s\" for enum %s",

@@ -48,7 +48,7 @@ static void write_bytes(struct buf *out, struct span bytes)
 
 static void write_enum(struct buf *out, const ProtobufCEnumDescriptor *type, int number)
 {
-	const ProtobufCEnumValue *value = protobuf_c_enum_descriptor_get_value(type, number);
+	const ProtobufCEnumValue *value = message_enum_value(type, number);
 
 	if (value == NULL)
 		write_number(out, (uint64_t)number, number < 0, false);

@@ -49,8 +49,7 @@ static int count_field(struct checker *c)
 
 static int check_enum(struct checker *c, const ProtobufCFieldDescriptor *field, uint64_t number)
 {
-	if (number <= INT32_MAX &&
-	    protobuf_c_enum_descriptor_get_value(field->descriptor, (int)number) != NULL)
+	if (number <= INT32_MAX && message_enum_value(field->descriptor, (int)number) != NULL)
 		return 0;
 	if (field->descriptor == &api__range_request__sort_order__descriptor ||
 	    field->descriptor == &api__range_request__sort_target__descriptor)

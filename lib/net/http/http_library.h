@@ -9,25 +9,56 @@
 
 #include "base/span.h"
 #include "net/http/http_parse.h"
+#include "os/required_library.h"
 
 #ifdef HAVE_LLHTTP
 #include <llhttp.h>
 #define http_parser llhttp_t
 #define http_parser_settings llhttp_settings_t
-#define http_should_keep_alive llhttp_should_keep_alive
-#define http_method_str(method) llhttp_method_name((llhttp_method_t)(method))
+#define HTTP_FUNCTIONS(X) \
+	X(llhttp_execute) \
+	X(llhttp_finish) \
+	X(llhttp_get_error_pos) \
+	X(llhttp_init) \
+	X(llhttp_method_name) \
+	X(llhttp_should_keep_alive)
 #else
 #include <http_parser.h>
+#define HTTP_FUNCTIONS(X) \
+	X(http_method_str) \
+	X(http_parser_execute) \
+	X(http_parser_init) \
+	X(http_parser_pause) \
+	X(http_should_keep_alive)
 #endif
+REQUIRED_LIBRARY_DECLARE(http_library, HTTP_FUNCTIONS);
+
+static inline const char *http_library_method(const http_parser *parser)
+{
+#ifdef HAVE_LLHTTP
+	return http_library()->llhttp_method_name((llhttp_method_t)parser->method);
+#else
+	return http_library()->http_method_str(parser->method);
+#endif
+}
+
+static inline bool http_library_keeps_alive(const http_parser *parser)
+{
+#ifdef HAVE_LLHTTP
+	return http_library()->llhttp_should_keep_alive(parser) != 0;
+#else
+	return http_library()->http_should_keep_alive(parser) != 0;
+#endif
+}
 
 static inline void http_library_start(http_parser *parser, bool is_response,
 				      const http_parser_settings *settings)
 {
 #ifdef HAVE_LLHTTP
-	llhttp_init(parser, is_response ? HTTP_RESPONSE : HTTP_REQUEST, settings);
+	http_library()->llhttp_init(parser, is_response ? HTTP_RESPONSE : HTTP_REQUEST, settings);
 #else
 	(void)settings; /* passed to http_parser_execute instead */
-	http_parser_init(parser, is_response ? HTTP_RESPONSE : HTTP_REQUEST);
+	http_library()->http_parser_init(parser, is_response ? HTTP_RESPONSE : HTTP_REQUEST);
 #endif
 }
 
@@ -38,7 +69,7 @@ static inline int http_library_pause(http_parser *parser)
 	(void)parser; /* the return value is sufficient */
 	return HPE_PAUSED;
 #else
-	http_parser_pause(parser, 1);
+	http_library()->http_parser_pause(parser, 1);
 	return 0;
 #endif
 }
@@ -52,15 +83,17 @@ static inline enum http_parse_result http_library_run(http_parser *parser,
 						      struct span *bytes)
 {
 #ifdef HAVE_LLHTTP
-	llhttp_errno_t error = bytes->len == 0 ? llhttp_finish(parser)
-					       : llhttp_execute(parser, bytes->data, bytes->len);
+	llhttp_errno_t error =
+		bytes->len == 0 ? http_library()->llhttp_finish(parser)
+				: http_library()->llhttp_execute(parser, bytes->data, bytes->len);
 	size_t used = bytes->len;
 
 	(void)settings; /* passed to llhttp_init instead */
 	if (error != HPE_OK && used > 0)
-		used = (size_t)(llhttp_get_error_pos(parser) - bytes->data);
+		used = (size_t)(http_library()->llhttp_get_error_pos(parser) - bytes->data);
 #else
-	size_t used = http_parser_execute(parser, settings, bytes->data, bytes->len);
+	size_t used =
+		http_library()->http_parser_execute(parser, settings, bytes->data, bytes->len);
 	enum http_errno error = HTTP_PARSER_ERRNO(parser);
 #endif
 

@@ -138,7 +138,7 @@ static void find_method(struct http_parse *p)
 {
 	while (p->data[p->method.from] == '\r' || p->data[p->method.from] == '\n')
 		p->method.from++;
-	p->method.size = (uint32_t)strlen(http_method_str(parser_of(p)->method));
+	p->method.size = (uint32_t)strlen(http_library_method(parser_of(p)));
 }
 
 /*
@@ -204,7 +204,7 @@ static int on_end(http_parser *parser)
 {
 	struct http_parse *p = parser->data;
 
-	p->is_kept = http_should_keep_alive(parser) != 0;
+	p->is_kept = http_library_keeps_alive(parser);
 	p->is_old = parser->http_major < 1 || (parser->http_major == 1 && parser->http_minor == 0);
 	p->is_head = parser->method == HTTP_HEAD;
 	return http_library_pause(parser); /* what follows is the next request */

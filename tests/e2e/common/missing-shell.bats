@@ -60,9 +60,6 @@ without_shell()
 	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 	unshare --map-root-user --mount true 2>/dev/null || skip_denied namespaces
 	add_programs dlock hbmon once paxosctl
-	sqlite=$(realpath -s "$(cc -print-file-name=libsqlite3.so.0)") # loaded at run time
-	cp -L --parents "$sqlite" image
-	add_libraries "$sqlite"
 	check_empty_image
 	check_busybox_image
 }

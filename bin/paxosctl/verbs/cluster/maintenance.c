@@ -36,10 +36,10 @@ static void print(const struct paxosctl_options *o, const Api__AlarmResponse *li
 
 		common_table_row(&row, o, out);
 		row_id(&row, "member", alarm->memberid);
-		row_text(&row, "alarm",
-			 span_str(protobuf_c_enum_descriptor_get_value(&api__alarm_type__descriptor,
-								       (int)alarm->alarm)
-					  ->name));
+		row_text(
+			&row, "alarm",
+			span_str(message_enum_value(&api__alarm_type__descriptor, (int)alarm->alarm)
+					 ->name));
 		row_close(&row);
 	}
 }
