@@ -56,7 +56,7 @@ static struct tables tables(uint16_t factor)
 		images ^= _mm512_slli_epi32(excess, 16) ^ _mm512_slli_epi32(excess, 12) ^
 			  _mm512_slli_epi32(excess, 3) ^ _mm512_slli_epi32(excess, 1) ^ excess;
 	}
-	/* Their low bytes are the columns of the first two matrices, and their high bytes the rest. */
+	/* Their low bytes are the columns of matrices 0 and 1, their high bytes of 2 and 3. */
 	t.all = _mm256_setr_m128i(_mm512_cvtepi32_epi8(images),
 				  _mm512_cvtepi32_epi8(_mm512_srli_epi32(images, 8)));
 	/* The instruction needs rows: applying the matrices to single bits transposes them. */
