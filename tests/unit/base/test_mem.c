@@ -89,8 +89,10 @@ static void test_mem__exhaustion_prints_one_line_and_exits_with_74(void **state)
 
 static void overflow(void *arg)
 {
+	const volatile size_t count = SIZE_MAX / 2 + 1; /* the compiler would reject a constant */
+
 	(void)arg;
-	mem_free(mem_resize(NULL, SIZE_MAX / 2 + 1, 2));
+	mem_free(mem_resize(NULL, count, 2));
 }
 
 static void test_mem__a_size_overflow_counts_as_exhaustion(void **state)
