@@ -250,10 +250,10 @@ compile()
 	append bin/hashring/verbs/filter/map.c 'void bad(void); void bad(void) { free(malloc(1)); }'
 	run gcc "${cc_flags[@]}" -fsyntax-only lib/base/num.c
 	assert_status 1
-	[[ $output == *'lib/base/num.c'*'poisoned "strcpy"'* ]]
+	[[ $output == *'lib/base/num.c'*'poisoned '*strcpy* ]]
 	run gcc "${cc_flags[@]}" -fsyntax-only bin/hashring/verbs/filter/map.c
 	assert_status 1
-	[[ $output == *'bin/hashring/verbs/filter/map.c'*'poisoned "malloc"'* ]]
+	[[ $output == *'bin/hashring/verbs/filter/map.c'*'poisoned '*malloc* ]]
 }
 
 # --- cli/opt.h
