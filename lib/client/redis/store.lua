@@ -358,8 +358,8 @@ local function load_values(records, count)
 		end
 		spend(last - first + 1 + bytes / BYTES_PER_WORK)
 		local values = size > 0 and call('HMGET', VALUES, unpack(fields))
-		for i = 1, size do
-			lacking[i].value = values[i]
+		for i, record in ipairs(lacking) do
+			record.value = values[i]
 		end
 	end
 end
