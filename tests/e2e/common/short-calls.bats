@@ -14,6 +14,7 @@ setup()
 	needs_strace
 	export HOLDFAST_STORE=local:$PWD/store.db
 	seq 1000 >small
+	hold_clock_until never true # compile its library here, where a failure is not ignored
 }
 
 teardown()
