@@ -382,6 +382,84 @@ are_resolved()
 	done
 }
 
+# --- once
+
+# Name a store, and write ./act, which records its item. Item 3 fails until the file `fixed` exists.
+prepare_batch()
+{
+	export HOLDFAST_STORE=local:$PWD/store.db
+	install /dev/stdin act <<-'END'
+		#!/bin/sh
+		case $1 in *3*) test -e fixed || exit ;; esac
+		echo "$1" | tee -a effects
+	END
+}
+
+@test "upgrade: a batch that appends to a file gets each output once" {
+	prepare_batch
+	seq 5 >list
+	with old once each batch -- ./act <list >>results || assert_equal $? 1
+	assert_equal "$(xargs <results)" '1 2 4 5'
+	touch fixed
+	with new once each batch -- ./act <list >>results
+	with old once each batch -- ./act <list >>results
+	assert_equal "$(xargs <results)" '1 2 4 5 3'
+	cmp results effects
+}
+
+@test "upgrade: the hinted filter finishes a batch of padded lines, and repeats no item" {
+	local filter
+
+	prepare_batch
+	printf '\xef\xbb\xbf 1\r\n2 \r\n\t3\r\n\r\n#4\r\n5' >list
+	run -1 with old once each batch -- ./act <list
+	touch fixed
+	run -65 with new once each batch -- ./act <list
+	filter=${output#*pass the list through }
+	eval "${filter%, and add -0} <list" | with new once each -0 batch -- ./act
+	assert_file_is effects $' 1\n2 \n#4\n5\n\t3'
+}
+
+@test "upgrade: both builds share a batch, and each prints all its output" {
+	local build calls=() file pid
+
+	prepare_batch
+	touch fixed file-{1..20}
+	printf '%s\n' file-* | sort >list
+	# No item goes on before each build has started one.
+	cat >meet <<-'END'
+		touch "$BUILD.started"
+		hbmon until --wait 5m -- test -e old.started -a -e new.started
+		./act "$1"
+	END
+	for build in old new; do
+		BUILD=$build with "$build" once each -j 2 batch -- sh -e meet <list \
+			>"$build.results" 2>"$build.log" 3>&- 4>&- &
+		calls+=("$!")
+	done
+	for pid in "${calls[@]}"; do
+		wait "$pid"
+	done
+	for file in effects {old,new}.results; do
+		sort "$file" | cmp - list
+	done
+}
+
+@test "upgrade: each build resumes a runbook of the other" {
+	local -A other=([old]=new [new]=old)
+	local build
+
+	prepare_batch
+	printf 'once step %s -- ./act %s\n' first 1 second 3 >runbook
+	for build in old new; do
+		rm -f fixed effects
+		run -1 with "$build" once "$build" -- sh -e runbook
+		touch fixed
+		with "${other[$build]}" once "$build" -- sh -e runbook
+		assert_file_is effects $'1\n3'
+	done
+}
+
 # --- ckcheck
 
 @test "upgrade: ckcheck remembers an update that the old build stopped" {
