@@ -145,7 +145,8 @@ if uses webhook; then
 		await_hooks "$hooks_port"
 		sh "$hooks_dir/send" "$hooks_port" 1 || failed 'the first webhook'
 	done
-	sleep 2 # a server is idle only when the child that has flushed for it is gone
+	# The server is idle only when the child that has flushed for it is gone.
+	pidwait -x -P "$hooks_ours" lease-shelter || :
 	# RSS counts the pages that our two processes share twice, and PSS divides them.
 	compare_hook_memory Rss 3 'resident memory of an idle webhook server'
 	compare_hook_memory Pss 3 'proportional memory (PSS) of an idle webhook server'
