@@ -14,6 +14,8 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
+#include "base/mem.h"
+#include "base/path.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
@@ -29,6 +31,23 @@ bool prealloc_has_free(const char *path, uint64_t bytes)
 	struct statvfs fs;
 
 	return statvfs(path, &fs) < 0 || (uint64_t)fs.f_bavail * fs.f_frsize >= bytes;
+}
+
+bool prealloc_is_full(const char *path, uint64_t bytes)
+{
+	char *directory;
+	int fd, r;
+
+	if (prealloc_has_free(path, bytes))
+		return false;
+	/* That count omits the blocks that are reserved for root, and ramfs counts none at all. */
+	directory = path_dir(path);
+	r = fd = fd_open(directory, O_TMPFILE | O_WRONLY, 0600);
+	if (fd >= 0)
+		r = fallocate(fd, 0, 0, (off_t)bytes) < 0 ? -errno : 0;
+	fd_release(fd); /* this frees the blocks again */
+	mem_free(directory);
+	return r == -ENOSPC || r == -EDQUOT;
 }
 
 uint64_t prealloc_allocated_bytes(const char *path)

@@ -19,6 +19,9 @@
 /* Return whether the file's disk has this many free bytes, or does not tell. */
 bool prealloc_has_free(const char *path, uint64_t bytes);
 
+/* Return whether the file's disk has proved to lack this many bytes for this process. */
+bool prealloc_is_full(const char *path, uint64_t bytes);
+
 /* Return the disk space of a file, with its spare blocks, or 0 after an error. */
 uint64_t prealloc_allocated_bytes(const char *path);
 

@@ -73,3 +73,15 @@ store_results()
 	assert_equal "$(once kept -- echo result)" result
 	assert_equal "$(once new -- echo works)" works
 }
+
+# A disk whose last blocks are reserved for root reports the same.
+@test "gc: a disk that reports no free space, but has some, accepts writes to a long log" {
+	needs_program sqlite3
+	mount -t ramfs none disk 2>/dev/null || skip_denied mounts
+	once kept -- echo result
+	# The open transaction holds up the checkpoint.
+	sqlite3 -readonly disk/store.db BEGIN 'SELECT count(*) FROM entries' \
+		'.shell printf %0200000d 1 | paxosctl put large'
+	assert_compare "$(paxosctl get large | wc -c)" -ge 200000
+	assert_equal "$(once new -- echo works)" works
+}
