@@ -1,7 +1,7 @@
 /*
- * Helps `ckcheck update`, `scrub` and `status` tell an unmounted disk from deleted files. This
- * module records the mount point of each file in the manifest, and examines the file system when
- * files are missing. state/witness.h makes the decision from those observations.
+ * Helps `ckcheck update`, `scrub`, `status` and `sum` tell an unmounted disk from deleted files. It
+ * records the mount point of each file in the manifest, and examines the file system when files are
+ * missing. state/witness.h makes the decision from those observations.
  *
  * File names are relative to the working directory.
  */

@@ -318,7 +318,7 @@ static enum exit_code sum_operands(struct sum *s, struct opt_operands operands)
 	for (size_t i = 0; i < operands.count && s->out->error == 0; i++)
 		sum_operand(s, operands.items[i]);
 	hash_pool_close(s->hash_pool);
-	sum_guard_end(s->guard);
+	sum_guard_end(s->guard, &s->config->limits);
 	out_add(s->out, buf_span(&s->symlinks));
 	buf_release(&s->symlinks);
 	subtree_release(&tree);

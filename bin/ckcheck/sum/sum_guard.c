@@ -16,7 +16,9 @@
 #include "bin/ckcheck/lines/judgement.h"
 #include "bin/ckcheck/lines/line_verdict.h"
 #include "bin/ckcheck/lines/manifest_edit.h"
+#include "bin/ckcheck/lines/mount_points.h"
 #include "bin/ckcheck/scan/sidecars.h"
+#include "bin/ckcheck/scan/walk.h"
 #include "bin/ckcheck/state/state_source.h"
 
 #include "base/banned.h"
@@ -29,6 +31,12 @@ struct sum_guard {
 	struct judgement judgement;
 	uint32_t displaced_algs; /* of the entries whose files may have other names now */
 	struct failure_sample damaged;
+	struct failure_sample unmounted; /* directories */
+};
+
+struct presence_facts {
+	const struct judgement *judgement;
+	const struct walk_limits *limits;
 };
 
 /* Load a version of the manifest. Its faults do not matter, because it is about to be replaced. */
@@ -106,7 +114,8 @@ void sum_guard_begin(struct sum_guard *guard)
 		return;
 	for (size_t i = 0; i < guard->lines.count && !guard->is_maintained; i++)
 		guard->lines.items[i].stamp.has_failed = false; /* the condition still shows it */
-	judgement_init(&guard->judgement, &guard->lines, &subtree_anywhere);
+	guard->lines.tree = subtree_anywhere;
+	judgement_init(&guard->judgement, &guard->lines, &guard->lines.tree);
 	judgement_survey(&guard->judgement);
 	core = &guard->judgement.core;
 	for (size_t i = 0; i < core->record_count; i++)
@@ -186,7 +195,30 @@ static bool is_protected(const struct sum_guard *guard, const struct archive_obs
 	       (file->reason == CHANGE_IN_COPY && line_verdict_is_failure(line->condition));
 }
 
-void sum_guard_end(struct sum_guard *guard)
+static enum file_presence presence_of(const void *context, size_t index)
+{
+	const struct presence_facts *facts = context;
+	const struct archive_record *record = judgement_record_of(facts->judgement, index);
+
+	if (record == nullptr || record->place != PLACE_MISSING)
+		return PRESENCE_FOUND;
+	if (record->trace != TRACE_NONE)
+		return PRESENCE_MOVED;
+	return walk_excludes(facts->limits, ".", record->name) ? PRESENCE_IGNORED
+							       : PRESENCE_VANISHED;
+}
+
+static void find_unmounted(struct sum_guard *guard, const struct walk_limits *limits)
+{
+	const struct presence_facts facts = { .judgement = &guard->judgement, .limits = limits };
+	const struct mount_points_query query = { .lines = &guard->lines,
+						  .presence = presence_of,
+						  .context = &facts };
+
+	mount_points_find_unmounted(&query, &guard->unmounted);
+}
+
+void sum_guard_end(struct sum_guard *guard, const struct walk_limits *limits)
 {
 	const struct archive_case *core;
 	bool *is_damaged;
@@ -217,6 +249,8 @@ void sum_guard_end(struct sum_guard *guard)
 			failure_sample_add(&guard->damaged, record->name);
 	}
 	mem_free(is_damaged);
+	if (guard->is_maintained)
+		find_unmounted(guard, limits);
 	judgement_release(&guard->judgement); /* its descriptors belong to this directory */
 }
 
@@ -229,6 +263,16 @@ bool sum_guard_allows(const struct sum_guard *guard)
 					"and its copy cannot be used",
 					guard->manifest),
 			       "run the usual update command, and follow its hint");
+		return false;
+	}
+	if (guard->unmounted.count > 0) {
+		log_error_hint(LOG_TEXT("cannot write %s: listed files are missing from %llu "
+					"director%s (is a disk not mounted?)%s",
+					guard->manifest, (unsigned long long)guard->unmounted.count,
+					guard->unmounted.count == 1 ? "y" : "ies",
+					failure_sample_text(&guard->unmounted)),
+			       "mount the disk; if the files were deleted on purpose, name them or "
+			       "their directory with --exclude");
 		return false;
 	}
 	if (guard->damaged.count == 0)

@@ -1,8 +1,9 @@
 /*
  * Keeps `ckcheck sum -o` from recording damage as good when it replaces the manifest of an archive.
  *
- * The new manifest is refused if an update would find a damaged file, or would keep a failure.
- * Each file is hashed with its old algorithm too, so this also works if the algorithm is replaced.
+ * The new manifest is refused if an update would find a damaged file, keep a failure, or miss a
+ * disk. Each file is hashed with its old algorithm too, so this also works if the algorithm is
+ * replaced.
  */
 #ifndef CKCHECK_SUM_SUM_GUARD_H
 #define CKCHECK_SUM_SUM_GUARD_H
@@ -11,6 +12,7 @@
 
 struct manifest_edit;
 struct sum_guard;
+struct walk_limits;
 
 /*
  * Load the old version of `manifest`, whose names are relative to `directory` unless that is NULL.
@@ -34,8 +36,11 @@ void sum_guard_prepare_job(const struct sum_guard *guard, struct hash_job *job);
  */
 void sum_guard_add_result(struct sum_guard *guard, const struct hash_job *job);
 
-/* Judge the files. Call this after the last result, in the same directory. */
-void sum_guard_end(struct sum_guard *guard);
+/*
+ * Judge the files. Call this after the last result, in the same directory. The files that `limits`
+ * excludes do not count as missing.
+ */
+void sum_guard_end(struct sum_guard *guard, const struct walk_limits *limits);
 
 /* Return whether the new manifest may replace the old one. If not, log the reason. */
 bool sum_guard_allows(const struct sum_guard *guard);
