@@ -110,16 +110,18 @@ static inline char *unit_path(const struct unit_dir *dir, const char *name)
 static inline size_t unit_dir_entries(const struct unit_dir *dir, bool removes)
 {
 	DIR *stream = opendir(dir->path);
+	const int fd = stream == NULL ? -1 : dirfd(stream);
 	struct dirent *entry;
 	size_t count = 0;
 
-	assert_non_null(stream);
+	if (fd < 0)
+		abort();
 	while ((entry = readdir(stream)) != NULL) {
 		if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
 			continue;
 		count++;
 		if (removes)
-			assert_int_equal(unlinkat(dirfd(stream), entry->d_name, 0), 0);
+			assert_int_equal(unlinkat(fd, entry->d_name, 0), 0);
 	}
 	closedir(stream);
 	return count;

@@ -1,11 +1,12 @@
 /*
  * Flushes the file systems after the commands of direct jobs, with one lasting child for the whole
- * server (process/flush.h).
+ * server (process/flush).
  *
  * A flush covers the commands that have exited before it begins. Those that exit while it runs
  * share the next one. The child exits when the server has been idle for a moment, because it holds
  * a copy of the server's memory.
  */
+#include "base/assert.h"
 #include "base/mem.h"
 #include "bin/rpc/job/job_private.h"
 #include "bin/rpc/job/job_runner.h"
@@ -107,6 +108,7 @@ enum flush_state job_flush_check(struct live_job *j)
 	if (j->flush == NULL)
 		start(j);
 	f = j->flush;
+	assert(f != NULL);
 	if (f->state != FLUSH_RUNNING)
 		return f->state;
 	/* A canceled job ends now, so it needs the latest state. */

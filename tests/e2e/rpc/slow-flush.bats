@@ -58,6 +58,7 @@ flush_count_is()
 	wc -l <hung | grep -qx "$1"
 }
 
+# bats test_tags=ci
 @test "slow flush: a webhook does not rely on a flush that began before its command" {
 	start 'webhook-reply = output' 'concurrency = 2'
 	bearer first -d '' 3>&- &
@@ -72,6 +73,7 @@ flush_count_is()
 	assert_equal "$(rpc jobs "$server" | grep -cw unknown)" 1
 }
 
+# bats test_tags=ci
 @test "slow flush: the child that flushes for webhooks exits when the server is idle" {
 	start 'webhook-reply = output'
 	bearer k -d '' 3>&- &
