@@ -105,6 +105,11 @@ await_hooks() {
 		"http://127.0.0.1:$1/livez" || failed 'starting a webhook server'
 }
 
+# The server is idle only when the child that has flushed for it is gone.
+await_idle_hooks() {
+	pidwait -x -P "$hooks_ours" lease-shelter || :
+}
+
 # tree_ticks PID: print the CPU time of a process and all its descendants, including finished ones.
 tree_ticks() (
 	ticks=$(sed 's/.*) //' "/proc/$1/stat" | awk '{ print $12 + $13 + $14 + $15 }')
@@ -121,6 +126,7 @@ compare_hook_time() {
 	hooks_ticks="$(tree_ticks "$hooks_ours") $(tree_ticks "$hooks_peer")"
 	row wall 1 "$1" "sh $hooks_dir/send $hooks_our_port $hooks_count" \
 		adnanh/webhook "sh $hooks_dir/send $hooks_peer_port $hooks_count"
+	await_idle_hooks # a child that exits while tree_ticks runs would be missed
 	measurement=$(echo "$hooks_ticks $(tree_ticks "$hooks_ours") $(tree_ticks "$hooks_peer")" |
 		awk -v ticks="$(($(getconf CLK_TCK) * (rounds + 1)))" '{
 			ours = ($3 > $1 ? $3 - $1 : 1) / ticks
@@ -145,8 +151,7 @@ if uses webhook; then
 		await_hooks "$hooks_port"
 		sh "$hooks_dir/send" "$hooks_port" 1 || failed 'the first webhook'
 	done
-	# The server is idle only when the child that has flushed for it is gone.
-	pidwait -x -P "$hooks_ours" lease-shelter || :
+	await_idle_hooks
 	# RSS counts the pages that our two processes share twice, and PSS divides them.
 	compare_hook_memory Rss 3 'resident memory of an idle webhook server'
 	compare_hook_memory Pss 3 'proportional memory (PSS) of an idle webhook server'
