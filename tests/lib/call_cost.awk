@@ -47,8 +47,8 @@
 /^close\(|O_DIRECTORY|S_IFDIR/ { next }
 # The state of each mount.
 /^geteuid\(|["<]\/(dev\/shm\/holdfast|sys\/|proc\/[^">]*(mountinfo|fdinfo))/ { next }
-# The library of hold_clock_until.
-/^clock_gettime\(|\/never"/ { next }
+# The library of hold_clock_until, which also makes the timer of an event loop fire every 20 ms.
+/^clock_gettime\(|\/never"|^(read|timerfd_settime)\([0-9]+<anon_inode:\[timerfd\]>/ { next }
 
 {
 	calls_of[FILENAME]++
