@@ -4,7 +4,7 @@
  * the last parameter, and may be NULL.
  *
  * The common library returns its errors in this way. The message is printed by the code that
- * finally handles the error, which may be a tool or its engine; see "Errors" in docs/STYLE.md.
+ * finally handles the error; see "Errors" in docs/STYLE.md.
  *
  *	r = file_read(path, &text, &err);
  *	if (r < 0)

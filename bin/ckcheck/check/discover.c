@@ -36,6 +36,8 @@
 
 #define ALGORITHM \
 	"@(md5|sha+([0-9])?([-_]+([0-9]))|b2|b3|blake2?([bs])|blake3|xxh*([0-9])|crc32?(c))"
+/* Each alternative of ALGORITHM must start with one of these. */
+static const char *const algorithm_starts[] = { "md5", "sha", "b2", "b3", "blake", "xxh", "crc" };
 
 enum {
 	SAMPLE_RECORDS = 200 /* read to decide whether a file is a manifest */
@@ -72,10 +74,8 @@ static bool matches(const char *name, const char *pattern)
 /* Like matches, for a pattern that needs an ALGORITHM. Most names avoid that slow pattern. */
 static bool matches_algorithm(const char *name, const char *pattern)
 {
-	static const char *const starts[] = { "md5", "sha", "b2", "b3", "blake", "xxh", "crc" };
-
-	for (size_t i = 0; i < ARRAY_COUNT(starts); i++)
-		if (strcasestr(name, starts[i]) != NULL)
+	for (size_t i = 0; i < ARRAY_COUNT(algorithm_starts); i++)
+		if (strcasestr(name, algorithm_starts[i]) != NULL)
 			return matches(name, pattern);
 	return false;
 }

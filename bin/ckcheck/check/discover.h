@@ -34,8 +34,8 @@ struct discovered {
  * nothing to check, or EXIT_IO if a directory is unreadable or a manifest is refused. In every case
  * `found` holds what was found, and the caller must release it.
  */
-[[nodiscard]] enum exit_code discover(struct discovered *found, const struct verify_config *config,
-				      struct opt_operands directories);
+enum exit_code discover(struct discovered *found, const struct verify_config *config,
+			struct opt_operands directories);
 void discover_release(struct discovered *found);
 
 /* Return whether a regular, nonempty file has neither the name nor the lines of a manifest. */

@@ -66,8 +66,8 @@ struct volumes_config {
  * release `v` and return the exit status for that error. Damaged or unreadable volumes cause only a
  * warning, as long as the others describe the set. A set may open with no recovery blocks.
  */
-[[nodiscard]] enum exit_code volumes_open(struct volumes *v, const char *path,
-					  const struct volumes_config *config);
+enum exit_code volumes_open(struct volumes *v, const char *path,
+			    const struct volumes_config *config);
 
 void volumes_release(struct volumes *v);
 

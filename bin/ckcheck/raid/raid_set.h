@@ -45,8 +45,8 @@ int raid_set_probe(const struct subtree *tree, const char *path, const struct st
 enum exit_code raid_file_check_version(const struct subtree *tree, const char *path);
 
 /* Read the table of the parity file at `path`, and log any error. Release `set` in either case. */
-[[nodiscard]] enum exit_code raid_set_open(struct raid_set *set, const struct subtree *tree,
-					   const char *path, struct progress *progress);
+enum exit_code raid_set_open(struct raid_set *set, const struct subtree *tree, const char *path,
+			     struct progress *progress);
 
 /* Like raid_set_open, but log nothing, and return 0 or a negative errno. */
 [[nodiscard]] int raid_set_load(struct raid_set *set, const struct subtree *tree, const char *path,
@@ -56,8 +56,7 @@ enum exit_code raid_file_check_version(const struct subtree *tree, const char *p
  * Prefix the names with repair_base_directory(directory, path). Return EXIT_YES, or log an error
  * and return EXIT_USAGE if `directory` is NULL and the set has a parity file in a subdirectory.
  */
-[[nodiscard]] enum exit_code raid_set_place(struct raid_set *set, const char *path,
-					    const char *directory);
+enum exit_code raid_set_place(struct raid_set *set, const char *path, const char *directory);
 
 /*
  * Guess the base directory of the set, and prefix its file names with it. This is for check -r,

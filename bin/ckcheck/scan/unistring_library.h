@@ -1,8 +1,8 @@
 /*
  * Gives access to the normalization and case folding of libunistring.
  */
-#ifndef BIN_CKCHECK_SCAN_UNISTRING_LIBRARY_H
-#define BIN_CKCHECK_SCAN_UNISTRING_LIBRARY_H
+#ifndef CKCHECK_SCAN_UNISTRING_LIBRARY_H
+#define CKCHECK_SCAN_UNISTRING_LIBRARY_H
 
 #include <unicase.h>
 #include <uninorm.h>

@@ -74,7 +74,7 @@ static bool store_piece(struct check_output *o, int stream, int fd)
 	int r = 0;
 
 	if (n > 0) {
-		(void)!spill_file_prepare(fd, (size_t)n); /* with a full disk, it stays in memory */
+		(void)spill_file_prepare(fd, (size_t)n); /* with a full disk, it stays in memory */
 		r = fd_write(fd, span_of(piece, (size_t)n));
 	}
 	mem_free(piece);

@@ -74,8 +74,8 @@ enum exit_code targets_add(struct targets *t, const char *addresses);
  * EXIT_USAGE if the name is malformed or TARGETS_MAX is reached, or the exit status for a file that
  * cannot be loaded.
  */
-[[nodiscard]] enum exit_code targets_find(struct targets *t, struct span address,
-					  struct call_client **out, struct err *err);
+enum exit_code targets_find(struct targets *t, struct span address, struct call_client **out,
+			    struct err *err);
 
 /* Return the timeout in the section of a name that targets_find has accepted, or 0. */
 uint64_t targets_timeout_ms(const struct targets *t, struct span name);
