@@ -57,7 +57,7 @@ report()
 only_results()
 {
 	rm root/docs/benchmarks/*
-	printf '%s\t%s\n' machine 'a host' release rc.1 rounds 5 compiler 'gcc (Debian) 12.2.0' \
+	printf '%s\t%s\n' machine 'a host' release rc.1 rounds 5 compiler 'x-gcc (OS) 12.2.0' \
 		>"root/docs/benchmarks/$1.tsv"
 	cat >>"root/docs/benchmarks/$1.tsv"
 }
