@@ -383,7 +383,9 @@ static int load_set(struct volumes *v, const char *path, const char *directory, 
 	others = list_candidates(v, path, &other_count);
 	v->paths = mem_zalloc(other_count + 1, sizeof(*v->paths));
 	/* The named volume comes first. It may be missing if there are others. */
-	if (r == 0) {
+	if (r == 0 && other_count > 0 && !is_par2_file(v->volume_tree, path)) {
+		named_st = (struct stat){ .st_ino = 0 }; /* "data" only stands for "data.par2" */
+	} else if (r == 0) {
 		v->paths[v->count++] = mem_copy(path, strlen(path));
 	} else if (r == -ENOENT && other_count > 0) {
 		log_warning("%s: no such file; using the other volumes of the set", path);

@@ -244,6 +244,18 @@ sub/large.damaged; remove it when you no longer need it"
 	assert_stderr_has 'data.par2: no such file; using the other volumes of the set'
 }
 
+@test "ckcheck repair: a file that names its set is not taken for a damaged volume" {
+	seq 20000 >data
+	cp data good
+	ckcheck protect --block-size 4096 --redundancy 15 data
+	overwrite data 0 10
+	postdate data*.par2
+	run -0 --separate-stderr ckcheck repair --purge data
+	assert_output_is $'REPAIRED\tdata'
+	assert_stderr_is ''
+	cmp data good
+}
+
 @test "ckcheck: a bad sector in a volume loses only the packet that it contains" {
 	compile_preload during_read
 	head -c 409600 /dev/urandom >data
