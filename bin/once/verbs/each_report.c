@@ -246,12 +246,12 @@ static void give_hint(const struct once_batch *b)
 	const size_t *counts = b->survey.list->state_counts;
 	const struct batch_item *lost = first_with_delivery(b, DELIVERY_LOST);
 	const bool has_only_copy = first_with_delivery(b, DELIVERY_ONLY_COPY) != NULL;
-	const char *repeat = has_only_copy
-				     ? "repeat the call with >>FILE, because >FILE would lose "
-				       "that output"
-				     : "repeat the call";
+	const bool must_append = has_only_copy && b->output.sink != SINK_NEW_OUTPUT;
+	const char *repeat = must_append ? "repeat the call with >>FILE, because >FILE would lose "
+					   "that output"
+					 : "repeat the call";
 
-	if (b->stop == BATCH_ERROR && !has_only_copy)
+	if (b->stop == BATCH_ERROR && !must_append)
 		return; /* the error has come with its own remedy */
 	if (counts[ITEM_CRASHED] > 0 && !command_options_allow_rerun(o))
 		hint_explain_status(first_in_state(b, ITEM_CRASHED)->code, o->limit_ms != 0);

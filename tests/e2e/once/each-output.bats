@@ -18,6 +18,7 @@ load ../../lib/batch
 	once each -q "${batch[@]}" <items >>results 2>errors
 	assert_file_is results $'output of a\noutput of b'
 	grep 'the output of 1 item exceeds --max-out' errors
+	run -1 grep '>>FILE' errors
 	once each -q "${batch[@]}" <items >>results 2>errors
 	[ ! -s errors ]
 	once each -q "${batch[@]}" <<<c >>log 2>&1
