@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "base/utf8.h"
 #include "collections/map.h"
 #include "bin/ckcheck/archive/manifest_copy.h"
 #include "bin/ckcheck/lines/line_verdict.h"
@@ -57,19 +58,35 @@ bool manifest_merge_keeps_failure(const struct manifest_edit_line *line)
 	return line->condition == CONDITION_CORRUPT || !line->is_replaced;
 }
 
+bool manifest_merge_renews_failed(const struct manifest_edit *edit)
+{
+	return edit->mode == EDIT_STATE && edit->history.updated_s == 0 &&
+	       S_ISREG(edit->before.st_mode) && edit->style < MANIFEST_HASHDEEP;
+}
+
+/* Return whether the result may be written to a file, so that its lines must have one format. */
+static bool is_written(const struct manifest_edit *edit)
+{
+	return edit->mode == EDIT_MANIFEST || manifest_merge_renews_failed(edit);
+}
+
 /* Return whether the copy's entry, given by its first line, may replace what the manifest says. */
 static bool is_binding(const struct merge *m, const struct manifest_edit_line *old)
 {
 	struct stamp now;
 	struct stat st;
+	int r;
 
 	if (!is_usable(m, old))
 		return false;
 	if (!m->copy.has_only_failures)
 		return true;
 	old = line_verdict_worst(&m->copy.lines, old);
-	if (!manifest_merge_keeps_failure(old) || subtree_stat(&subtree_named, old->name, &st) < 0)
+	if (!manifest_merge_keeps_failure(old))
 		return false;
+	r = subtree_stat(&subtree_named, old->name, &st);
+	if (r < 0)
+		return subtree_is_unknown(r); /* an error does not show that the file is gone */
 	now = stamp_of(&st);
 	if (now.inode != old->stamp.inode)
 		return false;
@@ -99,24 +116,34 @@ static bool does_copy_win(const struct merge *m, const struct manifest_edit_line
 	return false;
 }
 
-/*
- * Append a line of the copy that the manifest lacks. An update writes it in the manifest's format.
- */
+/* Return whether a line starts with a byte order mark, which only a file's first line may do. */
+static bool has_bom(const struct manifest_edit_line *line)
+{
+	struct buf scratch = BUF_INIT(SIZE_MAX);
+	const struct span text = manifest_edit_text(line, &scratch);
+	const bool has_mark = utf8_skip_bom(text).len < text.len;
+
+	buf_release(&scratch);
+	return has_mark;
+}
+
+/* Append a line of the copy that the manifest lacks. It is written in the manifest's format. */
 static void restore_line(struct merge *m, const struct manifest_edit_line *old)
 {
 	struct manifest_edit *edit = m->result;
 	struct manifest_edit_line *line = manifest_edit_append_line(edit, old);
 	const struct manifest_edit_line *loaded =
 		manifest_edit_find(&m->loaded, span_str(old->name));
-	const bool has_other_terminator = m->copy.lines.is_zero != edit->is_zero;
+	const bool needs_new_text = m->copy.lines.is_zero != edit->is_zero ||
+				    (old == m->copy.lines.items && has_bom(old));
 
 	line->source = loaded == NULL ? SOURCE_LOST : SOURCE_ALTERED;
-	if (edit->mode != EDIT_MANIFEST)
+	if (!is_written(edit))
 		return;
 	edit->is_changed = true;
-	if (line->is_symlink && has_other_terminator) {
+	if (line->is_symlink && needs_new_text) {
 		(void)manifest_edit_put_symlink(edit, line, old->name, manifest_edit_target(old));
-	} else if (!line->is_symlink && (has_other_terminator || line->style != edit->style)) {
+	} else if (!line->is_symlink && (needs_new_text || line->style != edit->style)) {
 		const bool fits =
 			manifest_can_name(edit->style, edit->is_zero, span_str(old->name));
 
@@ -153,7 +180,7 @@ static void copy_record(struct manifest_edit_line *line, const struct manifest_e
 static void keep_line(struct merge *m, const struct manifest_edit_line *loaded,
 		      const struct manifest_edit_line *old)
 {
-	const bool uses_old_text = old != NULL && m->result->mode != EDIT_MANIFEST;
+	const bool uses_old_text = old != NULL && !is_written(m->result);
 	const bool uses_old_record = old != NULL && old->has_record && !loaded->has_record;
 
 	copy_record(manifest_edit_append_line(m->result, uses_old_text ? old : loaded),

@@ -14,7 +14,8 @@
  * records of the copy's lines in the state.
  *
  * A tree that is only scrubbed, such as a backup, follows the manifests that it receives. There,
- * the copy wins only for a failed file that has been neither replaced nor given another mtime.
+ * the copy wins only for a failed file that has been neither replaced nor given another mtime. That
+ * copy is STATE.failed, which each scrub replaces with the result while a file has failed.
  */
 #ifndef CKCHECK_ARCHIVE_MANIFEST_MERGE_H
 #define CKCHECK_ARCHIVE_MANIFEST_MERGE_H
@@ -32,5 +33,11 @@ enum exit_code manifest_merge(struct manifest_edit *edit, const struct verify_co
 
 /* Return whether a line of a tree that is only scrubbed would outlast a change of the manifest. */
 bool manifest_merge_keeps_failure(const struct manifest_edit_line *line);
+
+/*
+ * Return whether this run maintains STATE.failed. It does not if the manifest has a format that
+ * cannot take the lines of another one.
+ */
+bool manifest_merge_renews_failed(const struct manifest_edit *edit);
 
 #endif

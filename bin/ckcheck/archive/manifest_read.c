@@ -28,7 +28,8 @@ static void on_record(void *context, struct span record, const struct manifest_e
 	if (e == NULL) {
 		if (span_starts(record, SPAN_LITERAL(MAC_LINE))) {
 			edit->has_mac = true;
-			line->state = LINE_REMOVED; /* saving appends a new HMAC */
+			if (edit->key.size > 0)
+				line->state = LINE_REMOVED; /* saving appends a new HMAC */
 		}
 		return;
 	}
@@ -107,6 +108,8 @@ enum exit_code manifest_edit_read(struct manifest_edit *edit, const struct verif
 	if (code == EXIT_YES && source.is_pending && edit->is_writing)
 		code = finish_pending_save(edit);
 	edit->loaded_count = edit->count;
+	if (edit->is_merge_incomplete && edit->mode == EDIT_STATE)
+		return code; /* a scrub would drop the records of the lost lines */
 	if (edit->mode != EDIT_MANIFEST) {
 		/*
 		 * The other verbs continue with the well-formed entries, if there are any. They

@@ -17,6 +17,15 @@
  * updates from recording edits or deletions unattended, because an accident is suspected or the
  * state lacks some failures. Failures and stops together are "damage", and are saved even if a
  * run's other changes are not.
+ *
+ * In a tree that is only scrubbed, the good line of every failure is kept in STATE.failed until
+ * the failure is resolved (manifest_merge.h). That file gets the lines in memory, because the
+ * manifest on disk may lack them. A record is keyed by the text of its line, which the merge may
+ * have converted, so the order is:
+ *
+ * 1. The failures are added to the state, which keeps their old records too.
+ * 2. STATE.failed is replaced.
+ * 3. Only then may new failures be printed, and the old records be dropped.
  */
 #include "bin/ckcheck/lines/manifest_edit.h"
 
@@ -32,6 +41,7 @@
 #include "os/fs/file.h"
 #include "os/log.h"
 #include "bin/ckcheck/archive/backup.h"
+#include "bin/ckcheck/archive/manifest_merge.h"
 #include "bin/ckcheck/archive/manifest_state.h"
 #include "bin/ckcheck/manifest/mac.h"
 #include "bin/ckcheck/repair/directory_access.h"
@@ -76,16 +86,24 @@ static int check_unmodified(const struct manifest_edit *edit)
 	return r < 0 ? r : identity.checksum == edit->identity.checksum;
 }
 
-static void write_lines(const struct manifest_edit *edit, struct out *out)
+/* Write the lines and their HMAC to a new file. Return 0 or a negative errno. */
+static int write_lines(const struct manifest_edit *edit, int fd, struct err *err)
 {
 	struct buf scratch = BUF_INIT(SIZE_MAX);
+	struct out out;
+	int r;
 
+	out_open(&out, fd);
 	for (size_t i = 0; i < edit->count; i++)
 		if (manifest_edit_is_retained(edit, &edit->items[i])) {
-			out_add(out, manifest_edit_text(&edit->items[i], &scratch));
-			out_char(out, edit->is_zero ? '\0' : '\n');
+			out_add(&out, manifest_edit_text(&edit->items[i], &scratch));
+			out_char(&out, edit->is_zero ? '\0' : '\n');
 		}
 	buf_release(&scratch);
+	r = out_finish(&out);
+	if (r < 0)
+		return err_set_errno(err, r);
+	return edit->key.size > 0 ? mac_append(fd, buf_span(&edit->key), edit->is_zero, err) : 0;
 }
 
 /* Keep a new archive's manifest from revealing the names in private directories. */
@@ -104,20 +122,13 @@ static void restrict_to_directories(const struct manifest_edit *edit, int fd)
 static int write_manifest(const struct manifest_edit *edit, struct file_replace *file,
 			  struct manifest_identity *identity, struct err *err)
 {
-	struct out out;
 	int r = file_replace_open(file, edit->path, err);
 
 	if (r < 0)
 		return r;
 	if (!edit->exists)
 		restrict_to_directories(edit, file->fd);
-	out_open(&out, file->fd);
-	write_lines(edit, &out);
-	r = out_finish(&out);
-	if (r < 0)
-		return err_set_errno(err, r);
-	if (edit->key.size > 0)
-		r = mac_append(file->fd, buf_span(&edit->key), edit->is_zero, err);
+	r = write_lines(edit, file->fd, err);
 	if (r < 0)
 		return r;
 	r = manifest_identity_of(file->fd, identity);
@@ -129,6 +140,15 @@ static const char *remedy_for_write_error(int error)
 	if (error == -ENOSPC || error == -EDQUOT)
 		return "free some space";
 	return error == -EROFS ? "check the disk" : "make its directory writable";
+}
+
+/* Log that the state, or a file beside it, could not be written. Return the exit status. */
+static enum exit_code log_unwritten(const char *path, int error, const struct err *err)
+{
+	log_error_hint(LOG_TEXT("cannot write %s: %s", path, err->text),
+		       "%s, or give update, scrub and status another location with --state FILE",
+		       remedy_for_write_error(error));
+	return exit_not_written(error);
 }
 
 /* Atomically write the state for the manifest with this identity to `path`. Log any error. */
@@ -149,12 +169,7 @@ static enum exit_code write_state(struct manifest_edit *edit, const char *path,
 		r = r < 0 ? err_set_errno(&err, r) : file_replace_commit(&file, &err);
 	}
 	file_replace_release(&file);
-	if (r == 0)
-		return EXIT_YES;
-	log_error_hint(LOG_TEXT("cannot write %s: %s", path, err.text),
-		       "%s, or give update, scrub and status another location with --state FILE",
-		       remedy_for_write_error(r));
-	return exit_not_written(r);
+	return r == 0 ? EXIT_YES : log_unwritten(path, r, &err);
 }
 
 static int commit_manifest(struct manifest_edit *edit, struct file_replace *file, struct err *err)
@@ -248,20 +263,6 @@ enum exit_code manifest_edit_save(struct manifest_edit *edit)
 		(void)subtree_remove(&subtree_own,
 				     edit->copy); /* the next update writes a new one */
 	return exit_worse(code, manifest_edit_save_state(edit));
-}
-
-enum exit_code manifest_edit_save_state(struct manifest_edit *edit)
-{
-	char *pending = sidecars_path(edit->state, SIDECAR_PENDING);
-	enum exit_code code = write_state(edit, edit->state, &edit->identity);
-
-	if (code == EXIT_YES) {
-		(void)subtree_remove(&subtree_own, pending); /* usually it does not exist */
-		edit->is_cache_changed = edit->is_copied_state = false;
-		outlast_mtime(edit->identity.mtime_ns);
-	}
-	mem_free(pending);
-	return code;
 }
 
 /*
@@ -427,6 +428,72 @@ static void save_damage(struct manifest_edit *edit)
 	mem_free(backup);
 }
 
+static bool has_lasting_failure(const struct manifest_edit *edit)
+{
+	for (size_t i = 0; i < edit->count; i++)
+		if (manifest_merge_keeps_failure(&edit->items[i]))
+			return true;
+	return false;
+}
+
+/* Return whether STATE.failed must be written. Once is enough, since a scrub changes no line. */
+static bool is_failed_copy_due(const struct manifest_edit *edit)
+{
+	return manifest_merge_renews_failed(edit) && !edit->has_tried_failed_copy &&
+	       has_lasting_failure(edit);
+}
+
+/* Replace STATE.failed with the lines in memory, and set failed_copy_code. Log any error. */
+static void write_failed_copy(struct manifest_edit *edit)
+{
+	char *path = sidecars_path(edit->state, SIDECAR_FAILED);
+	struct file_replace file;
+	struct err err;
+	int r = file_replace_open_private(&file, path, &err);
+
+	if (r == 0)
+		r = backup_limit_access(&file, /* old */ nullptr, edit->path, &err);
+	if (r == 0)
+		r = write_lines(edit, file.fd, &err);
+	if (r == 0)
+		r = file_replace_commit(&file, &err);
+	file_replace_release(&file);
+	edit->has_tried_failed_copy = true;
+	edit->failed_copy_code = r == 0 ? EXIT_YES : log_unwritten(path, r, &err);
+	mem_free(path);
+}
+
+static void remove_beside_state(const struct manifest_edit *edit, const char *suffix)
+{
+	char *path = sidecars_path(edit->state, suffix);
+
+	(void)subtree_remove(&subtree_own, path); /* usually it does not exist */
+	mem_free(path);
+}
+
+enum exit_code manifest_edit_save_state(struct manifest_edit *edit)
+{
+	enum exit_code code;
+
+	if (is_failed_copy_due(edit)) {
+		save_damage(edit);
+		write_failed_copy(edit);
+	}
+	if (edit->failed_copy_code != EXIT_YES)
+		return edit->failed_copy_code;
+	code = write_state(edit, edit->state, &edit->identity);
+	if (code != EXIT_YES)
+		return code;
+	remove_beside_state(edit, SIDECAR_PENDING);
+	if (manifest_merge_renews_failed(edit) && !has_lasting_failure(edit)) {
+		remove_beside_state(edit, SIDECAR_FAILED);
+		edit->has_tried_failed_copy = false;
+	}
+	edit->is_cache_changed = edit->is_copied_state = false;
+	outlast_mtime(edit->identity.mtime_ns);
+	return EXIT_YES;
+}
+
 void manifest_edit_add_damage(struct manifest_edit *edit)
 {
 	edit->has_new_damage = edit->is_locked;
@@ -440,6 +507,8 @@ void manifest_edit_report(struct manifest_edit *edit)
 		const uint64_t start_ms = clock_now_ms();
 
 		save_damage(edit);
+		if (!edit->is_copied_state && is_failed_copy_due(edit))
+			write_failed_copy(edit);
 		edit->has_new_damage = false;
 		manifest_edit_pace_reports(edit, start_ms);
 	}

@@ -133,6 +133,8 @@ struct manifest_edit {
 	bool is_merge_incomplete; /* lines may be lost, and their copy cannot be read */
 	bool is_cut_off; /* its lines were read from STATE.manifest (manifest_copy_is_cut_off) */
 	bool has_current_copy; /* STATE.manifest has the contents of the manifest */
+	bool has_tried_failed_copy; /* this run has tried to write STATE.failed */
+	enum exit_code failed_copy_code; /* the result of that */
 	bool is_other_tree; /* manifest_tree_open has found that the state is not for this tree */
 	bool is_copied_state; /* verifications of another copy have been forgotten */
 	bool is_copied_archive; /* an update has maintained that other copy */
@@ -322,8 +324,8 @@ enum exit_code manifest_edit_save(struct manifest_edit *edit);
 enum exit_code manifest_edit_save_copy(struct manifest_edit *edit);
 
 /*
- * Replace only the state file, whether or not it has changed. The lines must not have been changed
- * since they were loaded or saved. Errors are handled as above.
+ * Replace the state file, whether or not it has changed, and write or remove STATE.failed. The
+ * lines must not have been changed since they were loaded or saved. Errors are handled as above.
  */
 enum exit_code manifest_edit_save_state(struct manifest_edit *edit);
 

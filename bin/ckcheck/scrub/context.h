@@ -74,7 +74,6 @@ struct scrub {
 	bool is_partial; /* --only or --restore selects the files; the history omits the run */
 	bool has_logged_unknown;
 	bool has_save_failed;
-	bool has_kept_lines; /* this run has copied the manifest to STATE.failed */
 	enum run_result result;
 	enum exit_code code;
 };

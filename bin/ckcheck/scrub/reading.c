@@ -27,11 +27,8 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
-#include "bin/ckcheck/archive/backup.h"
-#include "bin/ckcheck/archive/manifest_merge.h"
 #include "bin/ckcheck/lines/line_birth.h"
 #include "bin/ckcheck/lines/line_verdict.h"
-#include "bin/ckcheck/scan/sidecars.h"
 #include "bin/ckcheck/scrub/schedule.h"
 #include "bin/ckcheck/scrub/verdicts.h"
 #include "bin/ckcheck/state/racy.h"
@@ -53,33 +50,6 @@ struct scrub_job {
 
 static_assert(offsetof(struct scrub_job, hash) == 0, "hash_pool requires it");
 
-/*
- * In a tree that no update maintains, copy a manifest that has failed files, so that a later
- * version of it cannot make the scrub forget them (archive/manifest_merge.h).
- */
-static void keep_failed_lines(struct scrub *s)
-{
-	bool has_failure = false;
-	char *path;
-
-	if (s->lines.history.updated_s != 0 || !S_ISREG(s->lines.before.st_mode))
-		return;
-	for (size_t i = 0; i < s->lines.count; i++) {
-		const struct manifest_edit_line *line = &s->lines.items[i];
-
-		if (line->source == SOURCE_LOST || line->source == SOURCE_ALTERED)
-			return; /* only the present copy has this line */
-		has_failure |= manifest_merge_keeps_failure(line);
-	}
-	path = sidecars_path(s->lines.state, SIDECAR_FAILED);
-	if (has_failure && !s->has_kept_lines) /* a later manifest may not be the loaded one */
-		s->code = exit_worse(s->code, backup_keep_copy(s->lines.path, path));
-	else if (!has_failure && subtree_has(&subtree_own, path))
-		(void)subtree_remove(&subtree_own, path); /* without failures, it is never read */
-	s->has_kept_lines = has_failure;
-	mem_free(path);
-}
-
 void reading_save(struct scrub *s)
 {
 	uint64_t start_ms = clock_now_ms(), interval_ms;
@@ -94,8 +64,6 @@ void reading_save(struct scrub *s)
 	if (!s->has_save_failed && !must_leave_state)
 		code = manifest_edit_save_state(&s->lines);
 	s->has_save_failed |= code != EXIT_YES;
-	if (!s->has_save_failed && !must_leave_state)
-		keep_failed_lines(s);
 	/* The change log is written only after the state has been saved. */
 	s->code = exit_worse(s->code, s->has_save_failed ? code : change_log_save(s->log));
 	manifest_edit_report(&s->lines); /* print the rows that were held back */

@@ -467,6 +467,127 @@ make_archive()
 	assert_output_is $'FAILED\tp/6'
 }
 
+# make_backup [OPTION...]: like make_archive, but the tree is only scrubbed, and p/6 has failed.
+make_backup()
+{
+	make_archive "$@"
+	rm S.state*
+	ckcheck scrub -q "$@" S
+	rot p/6
+	run -1 ckcheck scrub -q "$@" S
+}
+
+@test "ckcheck scrub: a backup keeps the failure of a file that was added after another failure" {
+	local change new=$'p/new\\\nfile'
+
+	for change in 'sha256sum p/*' 'md5sum --tag p/*' 'sha256sum -z p/*' \
+		"sha256sum p/* | sed 's/  / /'" 'sha256sum p/[!6]*'; do
+		echo "$change"
+		make_backup
+		seq 100 >"$new"
+		cp -p "$new" good/new
+		eval "$change" >S
+		run -1 ckcheck scrub -q S
+		rot "$new"
+		run -1 ckcheck scrub -q S
+		sha256sum p/* >S
+		cp -p good/6 p
+		for _ in 1 2; do
+			run -1 --separate-stderr ckcheck scrub -q S
+			assert_output_is $'FAILED\tp/new\\\\\\nfile'
+			sha256sum p/* >S
+		done
+		cp -p good/new "$new"
+		sha256sum p/* >S
+		ckcheck scrub -q S
+		[ ! -e S.state.failed ]
+	done
+}
+
+@test "ckcheck scrub: a backup keeps a failure on a line that started with a byte order mark" {
+	make_archive
+	rm S.state*
+	sed -i $'1s/^/\xef\xbb\xbf/' S
+	rot p/1
+	run -1 ckcheck scrub -q S
+	echo new >p/0
+	sha256sum p/* >S
+	for _ in 1 2; do
+		run -1 --separate-stderr ckcheck scrub -q S
+		assert_output_is $'FAILED\tp/1'
+	done
+}
+
+@test "ckcheck scrub: a backup keeps a failure if its manifest is replaced during the scrub" {
+	compile_preload during_read
+	make_archive
+	rm S.state*
+	ckcheck scrub -q S
+	rot p/6
+	sha256sum p/* >regenerated
+	run -1 during_read /p/6 'cp regenerated S' ckcheck scrub -q S
+	cmp regenerated S
+	run -1 --separate-stderr ckcheck scrub -q S
+	assert_output_is $'FAILED\tp/6'
+}
+
+@test "ckcheck scrub: a backup keeps a failure if the scrub of a converted manifest is killed" {
+	local step code
+
+	compile_preload die_at
+	for ((step = 1, code = 137; code == 137; step++)); do
+		make_backup
+		sha256sum --tag p/* >S
+		code=0
+		DIE_AT=$step LD_PRELOAD=$PWD/die_at.so ckcheck scrub -q -j 1 S || code=$?
+		run -1 --separate-stderr ckcheck scrub -q S
+		assert_output_is $'FAILED\tp/6'
+	done
+	((code == 1 && step > 5))
+}
+
+@test "ckcheck scrub: the failed lines of a backup have the HMAC and the mode of its manifest" {
+	make_key key
+	make_backup --hmac key
+	chmod 640 S
+	run -1 ckcheck scrub -q S # without the key
+	ckcheck sum --hmac key -o other p/*
+	cp other S
+	for _ in 1 2; do
+		run -1 --separate-stderr ckcheck scrub -q --hmac key S
+		assert_output_is $'FAILED\tp/6'
+	done
+	assert_equal "$(stat -c %a S.state.failed)" 640
+}
+
+@test "ckcheck scrub: a backup keeps a failure while its good line is damaged" {
+	make_backup
+	sha256sum p/* >S
+	cp S.state.failed kept
+	sed -i /6$/s/^./x/ S.state.failed
+	for _ in 1 2; do
+		run -65 ckcheck scrub -q S
+	done
+	cp kept S.state.failed
+	run -1 --separate-stderr ckcheck scrub -q S
+	assert_output_is $'FAILED\tp/6'
+}
+
+@test "ckcheck scrub: a backup keeps a failure while the file cannot be examined" {
+	local plain=()
+
+	((EUID != 0)) || plain=(setpriv --bounding-set=-all --inh-caps=-all)
+	make_backup
+	sha256sum p/* good/1 >S
+	chmod 0 p
+	"${plain[@]}" test ! -e p/6 || { chmod 755 p && skip_denied capabilities; }
+	run "${plain[@]}" ckcheck scrub -q S
+	chmod 755 p
+	assert_status 74
+	run -1 --separate-stderr ckcheck scrub -q S
+	assert_output_is $'FAILED\tp/6'
+}
+
 @test "ckcheck check: judges files by their records if the manifest has been replaced by cksum's" {
 	make_archive
 	echo new >p/new
