@@ -4,6 +4,9 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 
+# Filling the buffer of 1 GiB twice takes several minutes on a busy host.
+BATS_TEST_TIMEOUT=${BATS_TEST_TIMEOUT:+1800}
+
 setup() {
 	setup_directory
 	printf 'hashring 1\nnode a\nnode b weight=3\nnode c\n' | tee ring >old

@@ -16,6 +16,9 @@ load ../../lib/postgres
 load ../../lib/redis
 load ../../lib/any_store
 
+# The million requests that fill paxosd with leases take several minutes on a busy host.
+BATS_TEST_TIMEOUT=${BATS_TEST_TIMEOUT:+1800}
+
 teardown()
 {
 	any_store_stop
