@@ -10,11 +10,14 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "base/shell_quote.h"
 #include "base/utf8.h"
 #include "collections/map.h"
+#include "os/log.h"
 #include "bin/ckcheck/archive/manifest_copy.h"
 #include "bin/ckcheck/lines/line_verdict.h"
 #include "bin/ckcheck/scan/chdir.h"
+#include "bin/ckcheck/scan/sidecars.h"
 #include "bin/ckcheck/scan/walk.h"
 
 #include "base/banned.h"
@@ -29,8 +32,11 @@ struct merge {
 
 static bool is_usable(const struct merge *m, const struct manifest_edit_line *old)
 {
-	return old != NULL && old->name != NULL && !old->has_extra &&
-	       (old->has_record || !m->copy.needs_record);
+	if (old == NULL || old->name == NULL)
+		return false;
+	if (m->result->mode == EDIT_MANIFEST && manifest_edit_is_special(old))
+		return false; /* see refuse_special_failure */
+	return old->has_record || !m->copy.needs_record;
 }
 
 /* Return whether two lines may have the same algorithm, so that their checksums can be compared. */
@@ -61,7 +67,21 @@ bool manifest_merge_keeps_failure(const struct manifest_edit_line *line)
 bool manifest_merge_renews_failed(const struct manifest_edit *edit)
 {
 	return edit->mode == EDIT_STATE && edit->history.updated_s == 0 &&
-	       S_ISREG(edit->before.st_mode) && edit->style < MANIFEST_HASHDEEP;
+	       S_ISREG(edit->before.st_mode);
+}
+
+/* Return whether the manifest's format needs a size, which the lines of other formats lack. */
+static bool has_sizes(const struct manifest_edit *edit)
+{
+	return edit->style >= MANIFEST_HASHDEEP;
+}
+
+bool manifest_merge_needs_section(const struct manifest_edit *edit,
+				  const struct manifest_edit_line *line)
+{
+	const bool is_restored = line->source == SOURCE_LOST || line->source == SOURCE_ALTERED;
+
+	return is_restored && (has_sizes(edit) || manifest_edit_is_special(line));
 }
 
 /* Return whether the result may be written to a file, so that its lines must have one format. */
@@ -70,18 +90,13 @@ static bool is_written(const struct manifest_edit *edit)
 	return edit->mode == EDIT_MANIFEST || manifest_merge_renews_failed(edit);
 }
 
-/* Return whether the copy's entry, given by its first line, may replace what the manifest says. */
-static bool is_binding(const struct merge *m, const struct manifest_edit_line *old)
+/* Return whether a line has failed, and its file has been neither replaced nor edited since. */
+static bool has_open_failure(const struct manifest_edit_line *old)
 {
 	struct stamp now;
 	struct stat st;
 	int r;
 
-	if (!is_usable(m, old))
-		return false;
-	if (!m->copy.has_only_failures)
-		return true;
-	old = line_verdict_worst(&m->copy.lines, old);
 	if (!manifest_merge_keeps_failure(old))
 		return false;
 	r = subtree_stat(&subtree_named, old->name, &st);
@@ -94,6 +109,37 @@ static bool is_binding(const struct merge *m, const struct manifest_edit_line *o
 	if (old->verified_s == 0)
 		return stamp_age(&now, &old->stamp) != STAMP_NEWER;
 	return stamp_age(&now, &old->stamp) == STAMP_SAME;
+}
+
+/* Return whether the copy's entry, given by its first line, may replace what the manifest says. */
+static bool is_binding(const struct merge *m, const struct manifest_edit_line *old)
+{
+	if (!is_usable(m, old))
+		return false;
+	return !m->copy.has_only_failures ||
+	       has_open_failure(line_verdict_worst(&m->copy.lines, old));
+}
+
+/* Stop an update that would forget a failure, because it cannot take back the line of that file. */
+static enum exit_code refuse_special_failure(const struct merge *m)
+{
+	for (size_t i = 0; i < m->copy.lines.count && m->result->mode == EDIT_MANIFEST; i++) {
+		const struct manifest_edit_line *old = &m->copy.lines.items[i];
+		char *path;
+
+		if (!manifest_edit_is_special(old) || !has_open_failure(old))
+			continue;
+		path = sidecars_path(m->result->state, SIDECAR_FAILED);
+		log_error_hint(
+			LOG_TEXT("cannot update %s: %s has failed, and its good checksum has "
+				 "a format that update cannot write",
+				 m->result->name, old->name),
+			"restore the file and run a scrub; to keep the file as it is, remove %s",
+			HINT_PATH(path));
+		mem_free(path);
+		return EXIT_NO;
+	}
+	return EXIT_YES;
 }
 
 /* Return whether the copy's entry replaces the loaded one. Both are given by their first lines. */
@@ -127,14 +173,14 @@ static bool has_bom(const struct manifest_edit_line *line)
 	return has_mark;
 }
 
-/* Append a line of the copy that the manifest lacks. It is written in the manifest's format. */
+/* Append a line of the copy that the manifest lacks, if possible in the manifest's format. */
 static void restore_line(struct merge *m, const struct manifest_edit_line *old)
 {
 	struct manifest_edit *edit = m->result;
 	struct manifest_edit_line *line = manifest_edit_append_line(edit, old);
 	const struct manifest_edit_line *loaded =
 		manifest_edit_find(&m->loaded, span_str(old->name));
-	const bool needs_new_text = m->copy.lines.is_zero != edit->is_zero ||
+	const bool needs_new_text = m->copy.lines.is_zero != edit->is_zero || has_sizes(edit) ||
 				    (old == m->copy.lines.items && has_bom(old));
 
 	line->source = loaded == NULL ? SOURCE_LOST : SOURCE_ALTERED;
@@ -143,9 +189,11 @@ static void restore_line(struct merge *m, const struct manifest_edit_line *old)
 	edit->is_changed = true;
 	if (line->is_symlink && needs_new_text) {
 		(void)manifest_edit_put_symlink(edit, line, old->name, manifest_edit_target(old));
+	} else if (manifest_edit_is_special(line)) {
+		manifest_edit_rewrite_special(edit, line);
 	} else if (!line->is_symlink && (needs_new_text || line->style != edit->style)) {
-		const bool fits =
-			manifest_can_name(edit->style, edit->is_zero, span_str(old->name));
+		const bool fits = !has_sizes(edit) && manifest_can_name(edit->style, edit->is_zero,
+									span_str(old->name));
 
 		line->style = (uint8_t)(fits ? edit->style : MANIFEST_TAGGED);
 		manifest_edit_rewrite(edit, line, manifest_edit_alg_of(edit, old),
@@ -310,6 +358,7 @@ enum exit_code manifest_merge(struct manifest_edit *edit, const struct verify_co
 		edit->extra_algs = find_extra_algs(&m);
 		m.is_listed = mem_zalloc(m.copy.lines.count, sizeof(m.is_listed[0]));
 		merge_lines(&m, &config->limits);
+		code = exit_worse(code, refuse_special_failure(&m));
 		chdir_leave(&visit);
 	}
 	if (edit->extra_algs != 0 && edit->mode == EDIT_MANIFEST) {

@@ -34,10 +34,14 @@ enum exit_code manifest_merge(struct manifest_edit *edit, const struct verify_co
 /* Return whether a line of a tree that is only scrubbed would outlast a change of the manifest. */
 bool manifest_merge_keeps_failure(const struct manifest_edit_line *line);
 
-/*
- * Return whether this run maintains STATE.failed. It does not if the manifest has a format that
- * cannot take the lines of another one.
- */
+/* Return whether this run maintains STATE.failed. */
 bool manifest_merge_renews_failed(const struct manifest_edit *edit);
+
+/*
+ * Return whether a line of the copy could not be given the manifest's format, so that STATE.failed
+ * must hold it in a section of its own (MANIFEST_LOAD_SECTION).
+ */
+bool manifest_merge_needs_section(const struct manifest_edit *edit,
+				  const struct manifest_edit_line *line);
 
 #endif

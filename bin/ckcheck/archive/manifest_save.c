@@ -44,6 +44,7 @@
 #include "bin/ckcheck/archive/manifest_merge.h"
 #include "bin/ckcheck/archive/manifest_state.h"
 #include "bin/ckcheck/manifest/mac.h"
+#include "bin/ckcheck/manifest/manifest_load.h"
 #include "bin/ckcheck/repair/directory_access.h"
 #include "bin/ckcheck/scan/sidecars.h"
 #include "bin/ckcheck/scan/subtree.h"
@@ -86,18 +87,30 @@ static int check_unmodified(const struct manifest_edit *edit)
 	return r < 0 ? r : identity.checksum == edit->identity.checksum;
 }
 
+static void write_record(const struct manifest_edit *edit, struct span text, struct out *out)
+{
+	out_add(out, text);
+	out_char(out, edit->is_zero ? '\0' : '\n');
+}
+
 /* Write the lines and their HMAC to a new file. Return 0 or a negative errno. */
 static int write_lines(const struct manifest_edit *edit, int fd, struct err *err)
 {
 	struct buf scratch = BUF_INIT(SIZE_MAX);
+	bool has_sections = false;
 	struct out out;
 	int r;
 
 	out_open(&out, fd);
 	for (size_t i = 0; i < edit->count; i++)
-		if (manifest_edit_is_retained(edit, &edit->items[i])) {
-			out_add(&out, manifest_edit_text(&edit->items[i], &scratch));
-			out_char(&out, edit->is_zero ? '\0' : '\n');
+		if (manifest_merge_needs_section(edit, &edit->items[i]))
+			has_sections = true;
+		else if (manifest_edit_is_retained(edit, &edit->items[i]))
+			write_record(edit, manifest_edit_text(&edit->items[i], &scratch), &out);
+	for (size_t i = 0; i < edit->count && has_sections; i++)
+		if (manifest_merge_needs_section(edit, &edit->items[i])) {
+			write_record(edit, SPAN_LITERAL(MANIFEST_LOAD_SECTION), &out);
+			write_record(edit, manifest_edit_text(&edit->items[i], &scratch), &out);
 		}
 	buf_release(&scratch);
 	r = out_finish(&out);

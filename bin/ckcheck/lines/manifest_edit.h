@@ -211,6 +211,12 @@ static inline const struct manifest_edit_line *manifest_edit_next(
 struct manifest_edit_extra manifest_edit_extra_of(const struct manifest_edit_line *line);
 
 /*
+ * Return whether the line has a simple checksum or a multipart digest, which only some formats can
+ * hold, and which no update can write.
+ */
+bool manifest_edit_is_special(const struct manifest_edit_line *line);
+
+/*
  * Append a record as manifest_load delivers it, and return its line. Unlike manifest_edit_add, this
  * keeps the text, and does not count as a change.
  */
@@ -242,6 +248,9 @@ struct manifest_edit_line *manifest_edit_add(struct manifest_edit *edit, const c
 /* Replace the digest of an entry, and set is_changed. The caller sets the stamp. */
 void manifest_edit_rewrite(struct manifest_edit *edit, struct manifest_edit_line *line,
 			   uint32_t alg, const uint8_t *digest);
+
+/* Write a special line anew in its own format, for the terminator of `edit`. */
+void manifest_edit_rewrite_special(struct manifest_edit *edit, struct manifest_edit_line *line);
 
 /* Return the recorded target of a symbolic link. */
 const char *manifest_edit_target(const struct manifest_edit_line *line);

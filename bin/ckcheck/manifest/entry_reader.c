@@ -207,7 +207,8 @@ static struct span locate_in_release(struct entry_reader *reader, struct span na
 	if (download_is_url(reader->name))
 		return name;
 	buf_reset(&reader->names);
-	buf_add(&reader->names, path_prefix(reader->name));
+	buf_add(&reader->names,
+		path_prefix(reader->original != NULL ? reader->original : reader->name));
 	buf_add(&reader->names, name);
 	return buf_error(&reader->names) == 0 ? buf_span(&reader->names) : name;
 }

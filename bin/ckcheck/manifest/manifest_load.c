@@ -7,6 +7,7 @@
 #include "os/log.h"
 #include "bin/ckcheck/manifest/entry_reader.h"
 #include "bin/ckcheck/manifest/tally.h"
+#include "bin/ckcheck/manifest/verify_count.h"
 #include "bin/ckcheck/scan/chdir.h"
 
 #include "base/banned.h"
@@ -31,7 +32,14 @@ static void on_entry(void *context, struct entry_record *record)
 static void on_comment(void *context, struct span text)
 {
 	struct loader *loader = context;
+	struct entry_reader *reader = &loader->reader;
 
+	if (reader->original != NULL && span_equal(text, SPAN_LITERAL(MANIFEST_LOAD_SECTION))) {
+		const bool is_zero = reader->parser.is_zero;
+
+		reader->parser = verify_manifest_reader(reader->config, reader->original);
+		reader->parser.is_zero = is_zero;
+	}
 	loader->fn(loader->context, text, /* entry */ NULL);
 }
 

@@ -92,18 +92,24 @@ const struct manifest_edit *sum_guard_lines(const struct sum_guard *guard)
 	return guard == NULL ? NULL : &guard->lines;
 }
 
-/*
- * Return the old entry of a job's file, or NULL if there is none whose digests the job can compute.
- */
-static struct manifest_edit_line *find_entry(const struct sum_guard *guard,
-					     const struct hash_job *job)
+/* Return whether the job computes the checksum of this line. It has room for one simple one. */
+static bool can_compare(const struct manifest_edit_line *line, const struct hash_job *job)
 {
-	struct manifest_edit_line *line;
+	struct manifest_edit_extra extra;
 
-	if (guard == NULL || job->part_size > 0)
-		return NULL;
-	line = manifest_edit_find(&guard->lines, span_str(job->path));
-	return line == NULL || line->has_extra ? NULL : line;
+	if (job->part_size > 0)
+		return false;
+	if (!manifest_edit_is_special(line))
+		return true;
+	extra = manifest_edit_extra_of(line);
+	return line->algs == 0 && strcmp(extra.checksum.name, job->checksum.name) == 0;
+}
+
+/* Return the old entry of a job's file, or NULL. */
+static const struct manifest_edit_line *find_entry(const struct sum_guard *guard,
+						   const struct hash_job *job)
+{
+	return manifest_edit_find(&guard->lines, span_str(job->path));
 }
 
 void sum_guard_begin(struct sum_guard *guard)
@@ -122,27 +128,35 @@ void sum_guard_begin(struct sum_guard *guard)
 		for (const struct manifest_edit_line *line =
 			     &guard->lines.items[core->records[i].tag];
 		     line != NULL; line = manifest_edit_next(&guard->lines, line))
-			if (!line->has_extra && !stamp_is_none(&line->stamp))
+			if (!manifest_edit_is_special(line) && !stamp_is_none(&line->stamp))
 				guard->displaced_algs |= algs_of(guard, line);
 }
 
 void sum_guard_prepare_job(const struct sum_guard *guard, struct hash_job *job)
 {
-	if (guard != NULL && job->part_size == 0)
-		job->algs |= guard->displaced_algs;
+	if (guard == NULL || job->part_size > 0)
+		return;
+	job->algs |= guard->displaced_algs;
 	for (const struct manifest_edit_line *line = find_entry(guard, job); line != NULL;
 	     line = manifest_edit_next(&guard->lines, line))
-		job->algs |= algs_of(guard, line);
+		if (!manifest_edit_is_special(line))
+			job->algs |= algs_of(guard, line);
+		else if (line->algs == 0 && job->checksum.kind == CHECKSUM_NONE)
+			job->checksum = manifest_edit_extra_of(line).checksum;
 }
 
 static bool matches(const struct sum_guard *guard, const struct manifest_edit_line *line,
 		    const struct hash_job *job)
 {
+	if (!can_compare(line, job))
+		return true;
+	if (line->algs == 0)
+		return memcmp(job->checksum_value, line->digest.data, line->digest.len) == 0;
 	for (uint32_t algs = algs_of(guard, line); algs != 0; algs &= algs - 1)
 		if (memcmp(job->digests[__builtin_ctz(algs)], line->digest.data,
 			   line->digest.len) == 0)
 			return true;
-	return line->algs == 0; /* a simple checksum has not been computed */
+	return false;
 }
 
 /* Return the first line of an entry that the job's file does not match, or NULL. */
@@ -155,14 +169,38 @@ static const struct manifest_edit_line *find_mismatch(const struct sum_guard *gu
 	return line;
 }
 
+/* Without a comparison, a failure lasts until its file is replaced or gets a newer mtime. */
+static void add_uncompared(struct sum_guard *guard, const struct manifest_edit_line *line)
+{
+	struct stamp now;
+	struct stat st;
+
+	if (guard->is_maintained)
+		return; /* there, sum_guard_end finds every failure whose file has not matched */
+	line = line_verdict_worst(&guard->lines, line);
+	if (!line_verdict_is_failure(line->condition) ||
+	    subtree_stat(&subtree_anywhere, line->name, &st) < 0)
+		return;
+	now = stamp_of(&st);
+	if (now.inode == line->stamp.inode && stamp_age(&now, &line->stamp) != STAMP_NEWER)
+		failure_sample_add(&guard->damaged, line->name);
+}
+
 void sum_guard_add_result(struct sum_guard *guard, const struct hash_job *job)
 {
-	const struct manifest_edit_line *own = find_entry(guard, job), *mismatch;
+	const struct manifest_edit_line *own, *mismatch;
 	uint8_t buffer[DIFFERENCE_DIGESTS_BYTES];
 	struct difference d;
 	struct stat st;
 
-	if (guard == NULL || job->part_size > 0)
+	if (guard == NULL)
+		return;
+	own = find_entry(guard, job);
+	if (own != NULL && !can_compare(own, job)) {
+		add_uncompared(guard, own);
+		own = NULL;
+	}
+	if (job->part_size > 0)
 		return;
 	mismatch = find_mismatch(guard, own, job);
 	if (own != NULL && mismatch == NULL) {
@@ -188,9 +226,12 @@ static bool is_protected(const struct sum_guard *guard, const struct archive_obs
 			 const struct archive_record *record)
 {
 	const struct manifest_edit_line *line = &guard->lines.items[record->tag];
+	const bool is_own = file->own == (size_t)(record - guard->judgement.core.records);
 
-	if (line->has_extra || stamp_is_none(&record->stamp))
-		return false; /* the two have not been compared, or nothing shows damage */
+	if (stamp_is_none(&record->stamp))
+		return false; /* nothing shows damage */
+	if (manifest_edit_is_special(line) && !is_own)
+		return false; /* the two have not been compared */
 	return guard->is_maintained || stamp_age(&file->stamp, &record->stamp) == STAMP_SAME ||
 	       (file->reason == CHANGE_IN_COPY && line_verdict_is_failure(line->condition));
 }

@@ -504,6 +504,125 @@ make_backup()
 	done
 }
 
+# list_as FORMAT: print a manifest of the files in p.
+list_as()
+{
+	local file
+
+	case $1 in
+	hashdeep) ckcheck sum --format hashdeep p/* ;;
+	adler32) ckcheck sum -a adler32 p/* ;;
+	multipart)
+		for file in p/*; do
+			echo "$(openssl md5 -binary "$file" | md5sum | cut -c -32)-1  $file"
+		done
+		;;
+	release)
+		printf '%s\n' 'Origin: test' SHA256:
+		for file in p/*; do
+			echo " $(sha256sum <"$file" | cut -c -64) $(stat -c %s "$file") $file"
+		done
+		;;
+	*) $1 p/* ;;
+	esac
+}
+
+# make_backup_as FORMAT: like make_backup, with a manifest in this format.
+make_backup_as()
+{
+	make_archive
+	rm S.state*
+	list_as "$1" >S
+	ckcheck scrub -q S
+	rot p/6
+	run -1 ckcheck scrub -q S
+}
+
+# bats test_tags=slow,ci
+@test "ckcheck scrub: a backup keeps its failures in every format, and across formats" {
+	local pair
+
+	for pair in cksum,cksum 'cksum -z,sha256sum' 'cksum,sha256sum -z' md5sum,cksum \
+		hashdeep,{hashdeep,sha256sum} cksum,hashdeep release,release adler32,release \
+		multipart,sha256sum; do
+		echo "$pair"
+		make_backup_as "${pair%,*}"
+		list_as "${pair#*,}" >S
+		rot p/2
+		for _ in 1 2; do
+			run -1 --separate-stderr ckcheck scrub -q S
+			assert_equal "$(sort <<<"$output" | xargs)" 'FAILED p/2 FAILED p/6'
+			list_as "${pair#*,}" >S
+		done
+		run -2 ckcheck status --exit-code S
+		cp -p good/[26] p
+		list_as "${pair#*,}" >S
+		ckcheck scrub -q S
+		[ ! -e S.state.failed ]
+	done
+}
+
+# bats test_tags=slow,ci
+@test "ckcheck update: a backup's failure is not lost with the format of its manifest" {
+	local format
+
+	for format in hashdeep cksum multipart; do
+		echo "$format"
+		make_backup_as $format
+		sha256sum p/* >S
+		run -1 ckcheck update S p
+		assert_output_has p/6
+		cp -p good/6 p
+		ckcheck scrub -q S
+		sha256sum p/* >S
+		ckcheck update S p
+	done
+}
+
+# bats test_tags=slow,ci
+@test "ckcheck sum -o: keeps the good checksum of a backup's failed file in every format" {
+	local format options
+
+	for format in sha256sum hashdeep cksum multipart; do
+		make_backup_as $format
+		for options in -asha256 -acksum -aadler32 --part-size=4K; do
+			echo "$format $options"
+			run -1 ckcheck sum $options -o S p/*
+			assert_output_has 'the good checksum of 1 damaged file: p/6'
+		done
+		echo edited >>p/6
+		ckcheck sum -o S p/*
+	done
+}
+
+@test "ckcheck sum -o: compares files with the lines of cksum and hashdeep" {
+	local format
+
+	for format in cksum hashdeep; do
+		make_backup_as $format
+		cp -p good/6 p
+		rot p/2
+		run -1 ckcheck sum --format $format -o S p/*
+		assert_output_has 'the good checksum of 1 damaged file: p/2'
+		cp -p good/2 p
+		ckcheck sum -o S p/*
+	done
+}
+
+@test "ckcheck: an archive keeps a failure if its manifest gets a format that has sizes" {
+	local format
+
+	for format in cksum hashdeep multipart; do
+		make_archive
+		rot p/6
+		list_as $format >S
+		for _ in 1 2; do
+			run -1 --separate-stderr ckcheck scrub -q S
+			assert_output_is $'FAILED\tp/6'
+		done
+	done
+}
+
 @test "ckcheck scrub: a backup keeps a failure on a line that started with a byte order mark" {
 	make_archive
 	rm S.state*
@@ -570,6 +689,24 @@ make_backup()
 	done
 	cp kept S.state.failed
 	run -1 --separate-stderr ckcheck scrub -q S
+	assert_output_is $'FAILED\tp/6'
+}
+
+@test "ckcheck: a damaged STATE.manifest is refused for as long as it is needed" {
+	local verb
+
+	make_archive
+	rot p/6
+	run -1 ckcheck scrub -q S
+	sed -i /6$/s/^./x/ S.state.manifest
+	run -1 ckcheck scrub -q S
+	sha256sum p/* >S
+	for verb in scrub scrub update scrub; do
+		run -65 --separate-stderr ckcheck $verb -q S
+		assert_stderr_has 'S.state.manifest is damaged'
+	done
+	cp old S.state.manifest
+	run -1 --separate-stderr ckcheck update -q S
 	assert_output_is $'FAILED\tp/6'
 }
 
