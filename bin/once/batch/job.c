@@ -423,6 +423,16 @@ static void note_delivery(const struct item_job *job, bool is_cut_off)
 		item->delivery = DELIVERY_OVER;
 }
 
+static enum exit_code report_undelivered(const char *name, const struct spool *spool)
+{
+	if (spool->hold_error < 0)
+		return command_report_errno(name, HELD_OUTPUT_FAILURE, spool->hold_error);
+	if (spool->write_error != SPOOL_UNFINISHED)
+		return command_report_errno(name, "cannot write output", spool->write_error);
+	log_error("%s: no file written: the output may be incomplete", name);
+	return EXIT_IO;
+}
+
 /* Write the output, and return false if its reader, or another job, is not ready. */
 static bool deliver(struct item_job *job)
 {
@@ -445,12 +455,8 @@ static bool deliver(struct item_job *job)
 	}
 	pool->printer = NULL;
 	item_place_log_messages(&job->place);
-	if (spool->hold_error < 0)
-		job_pool_fail(pool, command_report_errno(job->command.name, HELD_OUTPUT_FAILURE,
-							 spool->hold_error));
-	else if (spool->write_error < 0)
-		job_pool_fail(pool, command_report_errno(job->command.name, "cannot write output",
-							 spool->write_error));
+	if (spool->hold_error < 0 || spool->write_error < 0)
+		job_pool_fail(pool, report_undelivered(job->command.name, spool));
 	if (has_succeeded(job))
 		note_delivery(job, /* is_cut_off */ fd == STDOUT_FILENO);
 	spool_reset(spool);

@@ -178,6 +178,10 @@ static bool run_attempt(struct place_process *w, struct once_command *c)
 		end_live_output(w, c);
 	if (c->relay.pipes.is_cut && w->spool.hold_error == 0)
 		w->spool.hold_error = -EMSGSIZE;
+	if (c->relay.pipes.is_stdout_held && w->output.file.fd >= 0) {
+		w->output.file_error = SPOOL_UNFINISHED;
+		output_capture_mark_cut(&c->out); /* a later call must not make a file of it */
+	}
 	item_output_finish(&w->output, c->result.end == RECORDED_EXITED && c->result.code == 0);
 	/* A pipe that is still held has a reader now, which is a descendant of the place. */
 	report.is_last = c->result.end_signal != 0 || c->relay.pipes.is_held ||

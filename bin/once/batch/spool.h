@@ -5,9 +5,13 @@
 #ifndef ONCE_BATCH_SPOOL_H
 #define ONCE_BATCH_SPOOL_H
 
+#include <errno.h>
 #include <stdint.h>
 
 #include "process/packet.h"
+
+/* The write_error of an item's file that a background process may not have finished. */
+constexpr int SPOOL_UNFINISHED = -EINPROGRESS;
 
 struct spool_stream {
 	struct buf start;

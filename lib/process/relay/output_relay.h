@@ -32,6 +32,13 @@ static inline bool output_capture_is_cut(const struct output_capture *c)
 	return c->total > c->kept.size;
 }
 
+/* Count the output as cut, because more of it may follow. */
+static inline void output_capture_mark_cut(struct output_capture *c)
+{
+	if (!output_capture_is_cut(c))
+		c->total = c->kept.size + 1;
+}
+
 struct output_relay_config {
 	int out_fd; /* receives standard output; -1: it is only captured */
 	int err_fd; /* likewise for standard error; 0: our own receives it */

@@ -156,6 +156,21 @@ load ../../lib/batch
 	assert_equal "$(ls -A out)" ''
 }
 
+@test "output-dir: an item whose standard output is still held gets no file, and status 74" {
+	local batch=(--output-dir out b -c 'echo start; [ "$1" = log ] && exec >&2; cat gate &')
+
+	mkfifo gate
+	run -0 once each "${batch[@]}" <<<log 3>&-
+	echo >gate
+	run once each "${batch[@]}" <<<data 3>&-
+	echo >gate
+	assert_status 74
+	assert_output_has 'b/data: no file written: the output may be incomplete'
+	run -74 once each "${batch[@]}" <<<data
+	assert_output_has 'was not stored whole'
+	assert_equal "$(ls -A out)" log
+}
+
 @test "output-dir: the file is written before the flush" {
 	compile_preload hung_sync
 	touch hung
