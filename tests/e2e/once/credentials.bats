@@ -94,6 +94,21 @@ is_stored()
 		'0{"https://a.example":"me@b"} amqp://u:***@q'
 }
 
+@test "credentials: a URL's password may have a space or a quote, and other text stays" {
+	cat >kept <<-'EOF'
+		http://host: refused; write to me@b
+		{"url":"http://host:80","owner":"me@b"} http://host:80/x me@b
+		http://host:x
+		me@b
+	EOF
+	echo "'postgres://app:hid den@db/shop' {\"url\":\"amqp://u:hid\"d en@q\"}" >secret
+	once key -c 'cat secret kept >&2'
+	once show key 2>log
+	assert_equal "$(head -n 1 log)" \
+		"'postgres://app:***@db/shop' {\"url\":\"amqp://u:***@q\"}"
+	sed -n 2,5p log | cmp - kept
+}
+
 @test "credentials: nested values, and the parts that truncation leaves, are masked too" {
 	export A_TOKEN=prefix-12 B_TOKEN=prefix-12-rest-of-it
 	run -1 once nested -c 'echo "$B_TOKEN"; false'
