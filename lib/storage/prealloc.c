@@ -26,21 +26,19 @@ enum {
 	COPIES = 2 /* SQLite writes data to its WAL and then to the database */
 };
 
-bool prealloc_has_free(const char *path, uint64_t bytes)
-{
-	struct statvfs fs;
-
-	return statvfs(path, &fs) < 0 || (uint64_t)fs.f_bavail * fs.f_frsize >= bytes;
-}
-
 bool prealloc_is_full(const char *path, uint64_t bytes)
 {
+	struct statvfs fs;
 	char *directory;
 	int fd, r;
 
-	if (prealloc_has_free(path, bytes))
+	if (statvfs(path, &fs) < 0 || fs.f_blocks == 0)
+		return false; /* the disk does not tell, as with ramfs */
+	if ((uint64_t)fs.f_bavail * fs.f_frsize >= bytes)
 		return false;
-	/* That count omits the blocks that are reserved for root, and ramfs counts none at all. */
+	if ((uint64_t)fs.f_bfree * fs.f_frsize < bytes)
+		return true;
+	/* The rest is reserved, usually for root. Only a trial shows whether it may be used. */
 	directory = path_dir(path);
 	r = fd = fd_open(directory, O_TMPFILE | O_WRONLY, 0600);
 	if (fd >= 0)
@@ -57,6 +55,15 @@ uint64_t prealloc_allocated_bytes(const char *path)
 	return stat(path, &st) < 0 ? 0 : (uint64_t)st.st_blocks * BLOCK_BYTES;
 }
 
+uint64_t prealloc_hole_bytes(const char *path)
+{
+	struct stat st;
+
+	if (stat(path, &st) < 0 || st.st_size <= st.st_blocks * BLOCK_BYTES)
+		return 0;
+	return (uint64_t)(st.st_size - st.st_blocks * BLOCK_BYTES);
+}
+
 int prealloc_reserve(const char *path, uint64_t bytes, struct err *err)
 {
 	struct stat st;
@@ -66,7 +73,7 @@ int prealloc_reserve(const char *path, uint64_t bytes, struct err *err)
 	 * Refuse a large write unless the disk has room for it, in both the WAL and the database,
 	 * in addition to the spare blocks.
 	 */
-	if (bytes > SPARE_BYTES / 2 && !prealloc_has_free(path, COPIES * bytes + SPARE_BYTES))
+	if (bytes > SPARE_BYTES / 2 && prealloc_is_full(path, COPIES * bytes + SPARE_BYTES))
 		return err_set_errno(err, -ENOSPC);
 	if (stat(path, &st) < 0)
 		return 0;

@@ -16,13 +16,13 @@
  */
 [[nodiscard]] int prealloc_reserve(const char *path, uint64_t bytes, struct err *err);
 
-/* Return whether the file's disk has this many free bytes, or does not tell. */
-bool prealloc_has_free(const char *path, uint64_t bytes);
-
 /* Return whether the file's disk has proved to lack this many bytes for this process. */
 bool prealloc_is_full(const char *path, uint64_t bytes);
 
 /* Return the disk space of a file, with its spare blocks, or 0 after an error. */
 uint64_t prealloc_allocated_bytes(const char *path);
+
+/* Return by how much a file's length exceeds its disk space, or 0 after an error. */
+uint64_t prealloc_hole_bytes(const char *path);
 
 #endif

@@ -14,7 +14,7 @@ setup()
 teardown()
 {
 	end_jobs
-	! mountpoint -q disk || umount disk
+	! mountpoint -q disk || umount --lazy disk # a killed batch leaves processes for a moment
 }
 
 used_kib()
@@ -74,6 +74,27 @@ store_results()
 	assert_equal "$(once new -- echo works)" works
 }
 
+# A store of more than 8 MiB is not rebuilt, but gets holes.
+# bats test_tags=slow,ci
+@test "gc: it frees a disk that has become full while a batch was filling the store's holes" {
+	local batch
+
+	mount -t tmpfs -o size=32m none disk 2>/dev/null || skip_denied mounts
+	store_results kept 150 60000
+	store_results old 50 60000
+	once gc --older 0 old/ >deleted
+	mkfifo gate
+	# shellcheck disable=SC2016 # the item's shell expands it
+	once each -q --no-sync new -c 'printf %060000d; [ "$1" != 12 ] || cat >held <>gate' \
+		< <(seq 12) >/dev/null 3>&- &
+	batch=$!
+	wait_until 60 test -e held
+	run ! sh -c 'cat /dev/zero >disk/rest'
+	kill -KILL "$batch"
+	once gc --older 0 kept/ >deleted
+	assert_compare "$(used_kib)" -lt 3000
+}
+
 # A disk whose last blocks are reserved for root reports the same.
 @test "gc: a disk that reports no free space, but has some, accepts writes to a long log" {
 	needs_program sqlite3
@@ -84,4 +105,13 @@ store_results()
 		'.shell printf %0200000d 1 | paxosctl put large'
 	assert_compare "$(paxosctl get large | wc -c)" -ge 200000
 	assert_equal "$(once new -- echo works)" works
+}
+
+@test "gc: a disk that reports no free space, but has some, takes large values and keeps history" {
+	mount -t ramfs none disk 2>/dev/null || skip_denied mounts
+	paxosctl put color red
+	store_results old 3 10
+	once gc --older 0
+	assert_equal "$(paxosctl watch --from-rev 1 --count 1 color | cut -f 4)" red
+	printf %0400000d 1 | paxosctl put large
 }
