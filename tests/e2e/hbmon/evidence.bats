@@ -148,6 +148,9 @@ is_third()
 	hbmon report --state state --json | is_third
 	(($(wc -l <state/events) < 20 + 3 * elapsed_ms / 1000)) # not one record per check
 
+	# The stop may have canceled a check that was to pass. Let the next one pass, or the monitor
+	# would see more than two failures in a row.
+	: >checks
 	rm ready
 	watch --config conf
 	curl -s "$http/status.json" | is_third
