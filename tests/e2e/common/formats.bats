@@ -409,6 +409,17 @@ open_configuration()
 	[ ! -e SUMS.state.failed ]
 }
 
+@test "formats: the failed line of a backup, in a section for another format" {
+	unpack_sample rc.12 ckcheck-sections
+	grep -qx '# in another format:' SUMS.state.failed
+	run -1 --separate-stderr ckcheck scrub -q SUMS
+	assert_output_is $'FAILED\ttree/1'
+	echo one >tree/1
+	cksum tree/* >SUMS
+	ckcheck scrub -q SUMS
+	[ ! -e SUMS.state.failed ]
+}
+
 @test "formats: a test opens every sample" {
 	local sample name release
 
