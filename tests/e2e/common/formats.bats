@@ -411,11 +411,14 @@ open_configuration()
 
 @test "formats: the failed line of a backup, in a section for another format" {
 	unpack_sample rc.12 ckcheck-sections
-	grep -qx '# in another format:' SUMS.state.failed
-	run -1 --separate-stderr ckcheck scrub -q SUMS
-	assert_output_is $'FAILED\ttree/1'
-	echo one >tree/1
-	cksum tree/* >SUMS
+	# Unpacking has replaced the file, so its failure lasts only while it cannot be examined.
+	mv tree away
+	ln -s tree tree
+	run -1 ckcheck scrub -q SUMS
+	grep -q '^SHA256 (tree/1) = 2c8b08da' SUMS.state.failed
+	rm tree
+	mv away tree
+	# A copy that could not be parsed would give status 65.
 	ckcheck scrub -q SUMS
 	[ ! -e SUMS.state.failed ]
 }
