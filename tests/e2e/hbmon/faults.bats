@@ -110,8 +110,8 @@ all_see()
 	rm alive
 	block cut
 	block deaf mon1
+	block mon1 apart # first, or mon1 may find that only one direction has failed
 	block apart mon1
-	block mon1 apart
 	wait_until 30 all_see killed down gone process
 	wait_until 30 all_see stopped down hung process
 	wait_until 30 all_see mute down hung process
