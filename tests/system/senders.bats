@@ -23,7 +23,7 @@ find_gitea()
 {
 	[ -z "${TEST_GITEA:-}" ] || return 0
 	command -v micromamba >/dev/null || skip 'set TEST_GITEA or install micromamba'
-	micromamba create -q -y -p "$PWD/env" --override-channels -c conda-forge gitea=1.25
+	micromamba create -y -p "$PWD/env" --override-channels -c conda-forge gitea=1.25 >/dev/null
 	TEST_GITEA=$PWD/env/bin/gitea
 }
 
