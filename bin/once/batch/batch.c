@@ -106,10 +106,11 @@ static bool send_group(struct batch_loop *l)
 	return true;
 }
 
+/* On a crowded host, starting the commands of several groups can take longer than the lease. */
 static void send_requests(struct batch_loop *l)
 {
 	while (send_group(l))
-		continue;
+		wake_at(l, batch_session_renew(&l->pool.session));
 }
 
 /* --- Choosing items. */

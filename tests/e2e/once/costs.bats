@@ -53,6 +53,18 @@ groups_requests()
 	any_store_kind=
 }
 
+# bats test_tags=slow,ci
+@test "costs: a batch keeps its lease while it starts many commands slowly" {
+	needs_strace
+	seq 100 200 >items
+	# The first group has 100 items, and a renewal is due after a third of the lease.
+	HOLDFAST_TRACE=1 strace -o calls -e trace=clone -e inject=clone:delay_exit=35ms \
+		once each -j 101 --no-sync --lost-after 9s --store-timeout 60s b -- true \
+		<items 2>trace
+	sed '/store-request.*b\/200/q' trace | grep -E 'type=(grant|renew)' >leases
+	(($(wc -l <leases) > 1)) || fail "$(grep store-request trace)"
+}
+
 @test "costs: finished items are skipped with a few requests, also with variables and files" {
 	local batch=(-j 8 --no-sync b -c ': "$DB" "$1"')
 
