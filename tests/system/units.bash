@@ -297,7 +297,8 @@ wrappers_work_in_a_sandbox()
 {
 	local status=0
 
-	in_sandbox -E XDG_STATE_HOME=/var/lib/app dlock --store local: job -- true || status=$?
+	# No store is named, and the sandbox hides the user's holdfast.conf, which may name one.
+	in_sandbox -E XDG_STATE_HOME=/var/lib/app dlock job -- true || status=$?
 	[ "$status" = 77 ]
 	echo 'store = local:/var/lib/app/store' >/etc/holdfast.conf
 	in_sandbox dlock job -- once job -- true
