@@ -79,7 +79,8 @@ teardown()
 	start_store paxosd
 	run_tool tpc-coord run --log log --id wide --store "$store_url" --timeout 100 plan
 	assert_output_is $'wide\tcommitted\t-'
-	assert_stderr_is ''
+	# Only a slow host gets the progress notice.
+	assert_equal "$(grep -v 'warning: wide: .*waiting for ' <<<"$stderr")" ''
 	assert_equal "$(my 'SELECT count(*) FROM wide.t')" 256
 	paxosctl get --store "$store_url" --prefix holdfast/tpc/participant/ >known
 	assert_equal "$(grep -c mysql: known)" 256
