@@ -64,11 +64,11 @@ ckcheck: SM3SUMS: 1 file: 1 UNKNOWN"
 	echo a >a
 	export HOLDFAST_CPU=generic
 	run -0 --separate-stderr env LD_DEBUG=files ckcheck sum -a sha512 a
-	assert_stderr_has 'dynamically loaded'
+	assert_stderr_has 'file=libcrypto'
 	for algorithm in sha256 sha1 md5; do
 		run -0 --separate-stderr env LD_DEBUG=files ckcheck sum -a "$algorithm" a
 		assert_output_is "$("${algorithm}sum" a)"
-		[[ $stderr != *'dynamically loaded'* ]]
+		[[ $stderr != *'file=libcrypto'* ]]
 	done
 }
 
