@@ -247,9 +247,9 @@ transitions()
 	run -77 hbmon watch --config probe.conf --check-config
 	[ ! -e ran ]
 
-	echo 'chmod g+w script; echo >>runs' >script
-	chmod g-w script
-	hbmon probe --interval 10ms --timeout 60 exec:./script >results 3>&- 4>&- &
+	# The monitor would run its own script as soon as that could be trusted again.
+	install -m 755 /dev/stdin check <<<'chmod g+w check; echo >>runs'
+	hbmon probe --interval 10ms --timeout 60 exec:./check >results 3>&- 4>&- &
 	wait_until 60 grep -q 'cannot start the command' results
 	has_lines 1 runs
 }
