@@ -9,12 +9,25 @@
 
 #include "fuzz/fuzz.h"
 
+/* A message that does not fit is cut, and one that fits is redacted as a whole. */
+static void check_format(const char *text)
+{
+	char cut[32], *whole = mem_copy(text, strlen(text));
+	const bool is_complete = redact_format(cut, sizeof(cut), "%s", text);
+
+	redact_urls(whole);
+	fuzz_require(is_complete == (strlen(text) < sizeof(cut)));
+	fuzz_require(is_complete ? strcmp(cut, whole) == 0 : strlen(cut) < sizeof(cut));
+	mem_free(whole);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	char *text = mem_copy(data, size);
 	size_t before = strlen(text);
 	bool may_change = strchr(text, '@') != NULL || strchr(text, '=') != NULL;
 
+	check_format(text);
 	redact_urls(text);
 	fuzz_require(strlen(text) <= before);
 	fuzz_require(may_change || span_equal(span_str(text), span_of(data, before)));

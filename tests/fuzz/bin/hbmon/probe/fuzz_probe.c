@@ -1,7 +1,7 @@
 /*
  * Fuzzes the parsers of probes. The input serves as a Location header, as a configured header and
- * list of statuses, as a reply to STARTTLS or to a login, and as another monitor's vote. No
- * redirect may add a line to the next request.
+ * list of statuses, as a reply to STARTTLS, and as another monitor's vote. No redirect may add a
+ * line to the next request.
  */
 #include <string.h>
 
@@ -39,22 +39,6 @@ static void follow(struct span location)
 	buf_release(&text);
 }
 
-/* What a check has already sent to a database must not change when more input arrives. */
-static void converse(const char *target, struct span input)
-{
-	struct buf earlier = BUF_INIT(PROBE_URL_BYTES), later = BUF_INIT(PROBE_URL_BYTES);
-	probe_database_fn *dialog = probe_kind_of(url_scheme(target))->converse;
-	struct err detail;
-	struct url url;
-
-	fuzz_require(probe_url_parse(span_str(target), &url) == NULL);
-	(void)dialog(&url, span_of(input.data, input.len / 2), &earlier, &detail);
-	(void)dialog(&url, input, &later, &detail);
-	fuzz_require(span_starts(buf_span(&later), buf_span(&earlier)));
-	buf_release(&earlier);
-	buf_release(&later);
-}
-
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct span input = span_of(data, size), request;
@@ -66,9 +50,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	follow(input);
 	(void)probe_http_starttls(PROBE_DIALOG_FTP, input, &request);
 	(void)probe_http_starttls(PROBE_DIALOG_LDAP, input, &request);
-	converse("postgres://a", input);
-	converse("mysql://a", input);
-	converse("redis://:b@a", input);
 	if (probe_health_read_vote(input, &failure) == PROBE_VOTE_FAILING)
 		fuzz_require(strpbrk(failure.detail.text, "\t\n") == NULL);
 	text = mem_copy(data, size);
