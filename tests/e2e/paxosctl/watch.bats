@@ -175,7 +175,7 @@ end_tokens()
 	for kind in $(stores); do
 		start_with_users "$kind"
 		rm -f seen
-		paxosctl watch --from-rev "$(paxosctl put -t 1m color red)" --count 2 color \
+		paxosctl watch -t 1m --from-rev "$(paxosctl put -t 1m color red)" --count 2 color \
 			>seen 2>errors 3>&- 4>&- &
 		watcher=$!
 		wait_until 60 test -s seen
@@ -264,7 +264,7 @@ has_more_logins_than()
 	needs_program etcd
 	echo secret >key
 	ETCD_AUTH_TOKEN=jwt,sign-method=HS256,priv-key=$PWD/key,ttl=1h start_with_users etcd
-	paxosctl watch --from-rev "$(paxosctl put -t 1m color red)" --count 2 color \
+	paxosctl watch -t 1m --from-rev "$(paxosctl put -t 1m color red)" --count 2 color \
 		>seen 2>errors 3>&- 4>&- &
 	watcher=$!
 	wait_until 60 test -s seen

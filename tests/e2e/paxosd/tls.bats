@@ -67,7 +67,7 @@ enable_auth()
 	as root paxosctl user add -t 1m root --no-password
 	as root paxosctl user grant-role root root
 	as root paxosctl user add jobs --no-password
-	as root paxosctl user add ann <<<secret
+	as root paxosctl user add -t 1m ann <<<secret
 	for name in jobs:holdfast/ ann:ann/; do
 		as root paxosctl role add "${name%:*}"
 		as root paxosctl role grant-permission -p "${name%:*}" readwrite "${name#*:}"
