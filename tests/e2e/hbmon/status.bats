@@ -238,6 +238,7 @@ report_has()
 
 	# shellcheck disable=SC2046 # the option is empty unless the user is root
 	timeout 100 chromium --headless=new $([ "$EUID" != 0 ] || echo --no-sandbox) --disable-gpu \
+		--host-resolver-rules='MAP * ~NOTFOUND , EXCLUDE 127.0.0.1' \
 		--enable-logging=stderr --user-data-dir="$PWD/profile" --dump-dom "http://$page/" \
 		>dom 2>browser.log || {
 		! grep -qi 'sandbox' browser.log || skip 'the sandbox of chromium is not available'

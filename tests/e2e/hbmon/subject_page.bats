@@ -118,6 +118,7 @@ load page
 	# shellcheck disable=SC2046 # the option is empty unless the user is root
 	TZ=Asia/Kolkata timeout 100 chromium $([ "$EUID" != 0 ] || echo --no-sandbox) \
 		--headless=new --disable-gpu --enable-logging=stderr \
+		--host-resolver-rules='MAP * ~NOTFOUND , EXCLUDE 127.0.0.1' \
 		--user-data-dir="$PWD/profile" --dump-dom "$page/?job=backup" \
 		>dom 2>browser.log || {
 		! grep -qi 'sandbox' browser.log || skip 'the sandbox of chromium is not available'
