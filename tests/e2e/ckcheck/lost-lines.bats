@@ -845,3 +845,11 @@ make_backup_as()
 	run -77 "${plain[@]}" ckcheck update S p
 	run -1 grep p/6 S
 }
+
+@test "ckcheck scrub: a state that cannot be saved fails a scrub of intact files" {
+	needs_strace
+	make_archive
+	run -74 strace -f -o /dev/null -e inject=fsync,fdatasync:error=EIO ckcheck scrub -q S
+	assert_output_has 'cannot write'
+	ckcheck scrub -q S
+}
