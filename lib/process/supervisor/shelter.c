@@ -23,7 +23,6 @@
 
 #include "os/fd.h"
 #include "process/descendants.h"
-#include "process/supervisor/supervisor_shared.h"
 
 #include "base/banned.h"
 
@@ -58,8 +57,7 @@ void shelter_stay(void)
 	sigemptyset(&child);
 	sigaddset(&child, SIGCHLD);
 	(void)sigprocmask(SIG_BLOCK, &child, NULL);
-	while (has_child() && (descendants_may_have_ancestor(SUPERVISOR_PARENT_NAME) ||
-			       descendants_may_have_ancestor(DESCENDANTS_GUARD_NAME)))
+	while (has_child() && getppid() != 1)
 		(void)sigtimedwait(&child, NULL, &interval);
 	_exit(0);
 }

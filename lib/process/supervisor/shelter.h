@@ -13,7 +13,10 @@
 /* Make this process a shelter, in a session of its own. It must not lead a process group. */
 void shelter_enter(void);
 
-/* Close all descriptors, and exit when no child or no enclosing supervisor is left. */
+/*
+ * Close all descriptors, and exit when no child is left, or when init has adopted this process. Any
+ * other parent may be a supervisor, which would adopt the children.
+ */
 [[noreturn]] void shelter_stay(void);
 
 #endif

@@ -426,32 +426,6 @@ static bool is_parent_gone(struct supervisor *s)
 	return false;
 }
 
-/* Kill what the helpers have left. Return false while survivors remain. */
-static bool clean_up(struct supervisor *s)
-{
-	if (s->guard > 0 && !wait_for_guard(s))
-		return false;
-	s->guard = 0; /* its process ID may be reused from here on */
-	s->result = (struct supervisor_result){ .end = SUPERVISOR_EXPIRED, .code = 128 + SIGKILL };
-	return supervisor_kill(&s->channels);
-}
-
-/*
- * Like clean_up, under the guard's name. A shelter exits when no helper is among its ancestors, and
- * this process would then adopt and kill the processes that it has protected.
- */
-static bool clean_up_as_guard(struct supervisor *s)
-{
-	char name[16] = {}; /* the size that PR_GET_NAME requires */
-	bool is_done;
-
-	(void)prctl(PR_GET_NAME, name);
-	(void)prctl(PR_SET_NAME, DESCENDANTS_GUARD_NAME);
-	is_done = clean_up(s);
-	(void)prctl(PR_SET_NAME, name);
-	return is_done;
-}
-
 /* Return whether the command has ended, and if so set the result. */
 static bool check_end(struct supervisor *s)
 {
@@ -472,7 +446,11 @@ static bool check_end(struct supervisor *s)
 	 */
 	s->is_cleaning_up = true;
 	close_fd(&s->channels.status_pipe[0]);
-	return s->channels.config.scope == DESCENDANTS_ALL ? clean_up(s) : clean_up_as_guard(s);
+	if (s->guard > 0 && !wait_for_guard(s))
+		return false;
+	s->guard = 0; /* its process ID may be reused from here on */
+	s->result = (struct supervisor_result){ .end = SUPERVISOR_EXPIRED, .code = 128 + SIGKILL };
+	return supervisor_kill(&s->channels); /* false while survivors remain */
 }
 
 bool supervisor_has_ended(struct supervisor *s, struct supervisor_result *out)
