@@ -21,7 +21,6 @@
 #include "base/banned.h"
 
 enum {
-	SPARE_BYTES = 512 << 10, /* enough for about 100 small transactions */
 	BLOCK_BYTES = 512, /* unit of st_blocks on every file system */
 	COPIES = 2 /* SQLite writes data to its WAL and then to the database */
 };
@@ -73,17 +72,18 @@ int prealloc_reserve(const char *path, uint64_t bytes, struct err *err)
 	 * Refuse a large write unless the disk has room for it, in both the WAL and the database,
 	 * in addition to the spare blocks.
 	 */
-	if (bytes > SPARE_BYTES / 2 && prealloc_is_full(path, COPIES * bytes + SPARE_BYTES))
+	if (bytes > PREALLOC_SMALL_WRITE_BYTES &&
+	    prealloc_is_full(path, COPIES * bytes + PREALLOC_SPARE_BYTES))
 		return err_set_errno(err, -ENOSPC);
 	if (stat(path, &st) < 0)
 		return 0;
-	if ((uint64_t)st.st_blocks * BLOCK_BYTES >= (uint64_t)st.st_size + SPARE_BYTES)
+	if ((uint64_t)st.st_blocks * BLOCK_BYTES >= (uint64_t)st.st_size + PREALLOC_SPARE_BYTES)
 		return 0; /* the spare blocks are still there */
 	fd = fd_open(path, O_WRONLY, 0);
 	if (fd < 0)
 		return 0; /* the write itself will report the error */
 	/* Only a lack of space is an error. The file system may not support reservations. */
-	if (fallocate(fd, FALLOC_FL_KEEP_SIZE, st.st_size, SPARE_BYTES) < 0 &&
+	if (fallocate(fd, FALLOC_FL_KEEP_SIZE, st.st_size, PREALLOC_SPARE_BYTES) < 0 &&
 	    (errno == ENOSPC || errno == EDQUOT))
 		r = err_set_errno(err, -ENOSPC);
 	fd_release(fd);

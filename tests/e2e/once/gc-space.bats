@@ -74,6 +74,25 @@ store_results()
 	assert_equal "$(once new -- echo works)" works
 }
 
+@test "gc: it frees a full disk on which the store was offered a large value" {
+	local bytes
+
+	for bytes in 131000 255000; do
+		mount -t tmpfs -o size=8m none disk 2>/dev/null || skip_denied mounts
+		for key in old/{1..20}; do
+			once --no-sync "$key" -- printf %060000d >/dev/null
+		done
+		# The first value causes a checkpoint, and the second almost causes another.
+		printf %0135000d 1 | paxosctl put first
+		printf %0100000d 1 | paxosctl put second
+		run ! sh -c 'cat /dev/zero >disk/rest'
+		printf "%0${bytes}d" 1 | paxosctl put third || assert_equal $? 74
+		once gc --older 0 old/ >deleted
+		assert_compare "$(used_kib)" -lt 1200
+		umount disk
+	done
+}
+
 # A store of more than 8 MiB is not rebuilt, but gets holes.
 # bats test_tags=slow,ci
 @test "gc: it frees a disk that has become full while a batch was filling the store's holes" {
