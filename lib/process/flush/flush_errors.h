@@ -1,7 +1,10 @@
 /*
  * Lets the flushes of a host tell each other about the write errors of a file system. The kernel
  * reports such an error only to the first syncfs(2) that follows, which may be another run's.
- * Keeping a descriptor open during the run would reveal it too, but would make umount fail.
+ *
+ * A descriptor that stays open during the run would reveal every error, but would make umount fail.
+ * With one in a private mount, umount would succeed without writing the data or freeing the device.
+ * The kernel has no counter of these errors that covers all types of file systems.
  *
  * Each user has a record of their own, and also believes root's count of errors. A record that
  * cannot be written is skipped. Devices are numbered as by flush_table_device.
