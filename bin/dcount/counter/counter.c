@@ -20,6 +20,7 @@
 
 enum {
 	OVERDUE_S = 60, /* by how much the clocks of the clients may differ */
+	GRANTS_MAX = 5, /* attempts to get a lease */
 	CALLS_PER_BATCH = 1000 /* every store can delete this many idempotency keys at once */
 };
 
@@ -31,6 +32,17 @@ enum exit_code counter_open_store(const struct store_options *options, const cha
 		return EXIT_USAGE;
 	}
 	return store_open_or_log(out, options);
+}
+
+/* Retrying is safe, because a lease whose response was lost simply expires. */
+enum store_result counter_grant(struct store *s, uint64_t *ttl_s, uint64_t *lease_out,
+				struct err *err)
+{
+	enum store_result result = STORE_UNKNOWN;
+
+	for (unsigned i = 0; i < GRANTS_MAX && result == STORE_UNKNOWN; i++)
+		result = store_lease_grant(s, STORE_KEYS, ttl_s, lease_out, err);
+	return result == STORE_UNKNOWN ? STORE_UNAVAILABLE : result;
 }
 
 void counter_key(struct buf *key, const char *name, uint64_t shard)

@@ -30,7 +30,8 @@
 #define COUNTER_LEASE_PREFIX "holdfast/count-lease/" /* see client/recipes/shared_lease.h */
 
 enum {
-	COUNTER_TEMPORARY = 1000000
+	COUNTER_TEMPORARY = 1000000,
+	COUNTER_VALUE_BYTES = 80 /* enough for any stored value and a NUL */
 };
 
 /*
@@ -45,6 +46,10 @@ enum {
  */
 enum exit_code counter_open_store(const struct store_options *options, const char *name,
 				  struct store **out);
+
+/* Like store_lease_grant, but retry after a lost response, and never return STORE_UNKNOWN. */
+enum store_result counter_grant(struct store *s, uint64_t *ttl_s, uint64_t *lease_out,
+				struct err *err);
 
 /* Append the key of a shard to key. Shard 0 is the counter's main key. */
 void counter_key(struct buf *key, const char *name, uint64_t shard);

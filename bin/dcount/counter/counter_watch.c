@@ -58,6 +58,13 @@ static bool add_event(struct watch_context *w, const struct kv_event *event)
 	return !ckd_sub(&w->value, w->value, before) && !ckd_add(&w->value, w->value, now);
 }
 
+/* Return whether the event only extends the window of a change that is part of the sum. */
+static bool is_extension(const struct watch_context *w, const struct kv_event *event)
+{
+	return !event->is_deletion && event->has_prev && counter_is_temporary(event->prev.value) &&
+	       !counter_is_overdue(event->prev.value, w->read_s);
+}
+
 /* Return whether a compaction has discarded a previous value that add_event needs. */
 static bool lacks_previous_value(const struct store_events *events)
 {
@@ -91,6 +98,8 @@ static enum exit_code show_events(struct watch_context *w, const struct store_ev
 
 		if (time_left_ms(w) == 0)
 			break; /* report_timeout reads the value again */
+		if (is_extension(w, event))
+			continue;
 		/* A revision can change several keys, so print only after its last event. */
 		if (!add_event(w, event))
 			code = EXIT_MALFORMED;

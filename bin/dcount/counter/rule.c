@@ -40,17 +40,16 @@
 #include "os/log.h"
 #include "os/random.h"
 #include "bin/dcount/counter/counter.h"
+#include "bin/dcount/counter/window.h"
 
 #include "base/banned.h"
 
 enum {
 	UNKNOWN_MAX = 5, /* consecutive lost responses */
-	VALUE_BYTES = 80,
 	SHARED_LEASE_MIN_S = 7 * 86400 /* from this retention on, an extra hour does not matter */
 };
 
 constexpr unsigned EXPIRIES_MAX = 5; /* leases that may expire before a change gives up */
-constexpr uint64_t WINDOW_LATE_MS = 200; /* a window that is older at the admission starts anew */
 
 /* Which lease an idempotency key gets. After each refusal, the change tries the next kind. */
 enum call_lease_kind {
@@ -75,7 +74,7 @@ struct change_context {
 	/* For the idempotency key and the counter; 0: not granted. */
 	uint64_t call_lease, new_lease;
 	enum call_lease_kind call_lease_kind;
-	uint64_t new_lease_ms; /* when new_lease was requested */
+	struct window window; /* of a temporary change */
 	unsigned expiries; /* leases that have expired before the change was complete */
 	uint64_t lease; /* the counter's current lease */
 	uint64_t old_lease; /* a lease that the change has left without keys */
@@ -289,13 +288,13 @@ static uint32_t add_conditions(struct change_context *c, struct kv_program *p,
 }
 
 /* Format the new value of this change's key, as counter.h describes it. */
-static void format_value(const struct change_context *c, char text[static VALUE_BYTES])
+static void format_value(const struct change_context *c, char text[static COUNTER_VALUE_BYTES])
 {
 	if (c->rule->is_temporary)
-		(void)snprintf(text, VALUE_BYTES, "%" PRId64 " until %" PRIu64 " %016" PRIx64,
-			       c->new_key_value, clock_wall_ms() / 1000 + c->rule->ttl_s, c->mark);
+		window_format(&c->window, text);
 	else
-		(void)snprintf(text, VALUE_BYTES, "%" PRId64 "%s %016" PRIx64, c->new_key_value,
+		(void)snprintf(text, COUNTER_VALUE_BYTES, "%" PRId64 "%s %016" PRIx64,
+			       c->new_key_value,
 			       c->rule->is_sequence || c->is_key_sequence ? " next" : "", c->mark);
 }
 
@@ -315,7 +314,7 @@ static enum store_result attempt(struct change_context *c, int64_t value)
 	 */
 	struct kv_txn txn = { .success_count = 2U + has_call_id + deletes_shards,
 			      .failure_count = 1U + has_call_id };
-	char text[VALUE_BYTES], call_result[VALUE_BYTES];
+	char text[COUNTER_VALUE_BYTES], call_result[COUNTER_VALUE_BYTES];
 	enum store_result result;
 
 	format_value(c, text);
@@ -349,7 +348,7 @@ static enum store_result attempt(struct change_context *c, int64_t value)
 
 static bool has_own_mark(const struct change_context *c, struct span value)
 {
-	char mark[VALUE_BYTES];
+	char mark[COUNTER_VALUE_BYTES];
 
 	(void)snprintf(mark, sizeof(mark), " %016" PRIx64, c->mark);
 	return span_ends(value, span_str(mark));
@@ -518,16 +517,6 @@ static enum exit_code read_final_value(struct change_context *c, struct counter_
 	return EXIT_YES;
 }
 
-/* Grant a lease. Retrying is safe, because a lease whose response was lost simply expires. */
-static enum store_result grant(struct change_context *c, uint64_t *ttl_s, uint64_t *lease)
-{
-	enum store_result result = STORE_UNKNOWN;
-
-	for (unsigned i = 0; i < UNKNOWN_MAX && result == STORE_UNKNOWN; i++)
-		result = store_lease_grant(c->store, STORE_KEYS, ttl_s, lease, &c->err);
-	return result == STORE_UNKNOWN ? STORE_UNAVAILABLE : result;
-}
-
 static enum call_lease_kind first_call_lease_kind(const struct counter_rule *rule)
 {
 	const uint64_t most_s = LIMIT_LEASE_S - SHARED_LEASE_PERIOD_S - SHARED_LEASE_MARGIN_S;
@@ -549,7 +538,7 @@ static enum store_result find_call_lease(struct change_context *c)
 	enum store_result result;
 
 	if (c->call_lease_kind == CALL_LEASE_OWN)
-		return grant(c, &kept_s, &c->call_lease);
+		return counter_grant(c->store, &kept_s, &c->call_lease, &c->err);
 	result = shared_lease_find(c->store, request, &lease, &c->err);
 	if (result == STORE_DONE)
 		c->call_lease = lease;
@@ -557,7 +546,7 @@ static enum store_result find_call_lease(struct change_context *c)
 		return result;
 	/* A response was lost, or the user may not access the key that publishes the lease. */
 	c->call_lease_kind = CALL_LEASE_OWN;
-	return grant(c, &kept_s, &c->call_lease);
+	return counter_grant(c->store, &kept_s, &c->call_lease, &c->err);
 }
 
 /*
@@ -587,17 +576,18 @@ static bool replace_leases(struct change_context *c, enum store_result result)
  */
 static enum store_result grant_leases(struct change_context *c)
 {
+	const uint64_t wanted_s = c->rule->is_temporary ? window_ttl_s(&c->window) : c->rule->ttl_s;
 	enum store_result result = STORE_DONE;
-	uint64_t ttl_s = c->rule->ttl_s;
+	uint64_t ttl_s = wanted_s;
 
 	if (c->rule->call != NULL && c->rule->kept_s != 0 && c->call_lease == 0)
 		result = find_call_lease(c);
 	if (result == STORE_DONE && wants_lease(c) && c->new_lease == 0) {
-		c->new_lease_ms = clock_now_ms();
-		result = grant(c, &ttl_s, &c->new_lease);
+		c->window.start_ms = clock_now_ms();
+		result = counter_grant(c->store, &ttl_s, &c->new_lease, &c->err);
 	}
 	/* The store may grant a longer TTL than requested, which lengthens the window of --per. */
-	if (result == STORE_DONE && c->rule->is_temporary && ttl_s > c->rule->ttl_s)
+	if (result == STORE_DONE && c->rule->is_temporary && ttl_s > wanted_s)
 		log_warning_hint(LOG_TEXT("--per: this store's shortest window is %" PRIu64
 					  "s, which lowers the rate",
 					  ttl_s),
@@ -634,7 +624,7 @@ static bool may_have_applied(const struct change_context *c, enum store_result r
 static enum exit_code read_for_new_leases(struct change_context *c)
 {
 	if (c->expiries < EXPIRIES_MAX)
-		return read_counter(c);
+		return read_without_overdue(c);
 	log_error_hint(
 		LOG_TEXT("%s: the store responds too slowly: the change has expired %u times "
 			 "before it was complete",
@@ -702,45 +692,61 @@ static enum exit_code run(struct change_context *c, struct counter_change *out)
 	}
 }
 
-/*
- * The window of a temporary change starts with its lease, but the caller acts only when this call
- * returns. If that is noticeably later, start the window anew. Set *is_over if it has ended.
- */
-static enum exit_code restart_late_window(struct change_context *c, bool *is_over)
+/* Delete the idempotency key if this call has written it. A late request deletes no newer key. */
+static enum store_result forget_call(struct change_context *c)
 {
-	uint64_t now_ms = clock_now_ms(), ttl_s = 0;
-	enum store_result result;
+	const struct kv_keys call = { .key = buf_span(&c->call_key) };
+	const struct kv_op get = { .type = KV_OP_RANGE, .range.keys = call };
+	enum store_result result = store_run_op(c->store, get, &c->reply, &c->err);
+	struct kv_program p = {};
 
-	if (!c->rule->is_temporary || !c->are_leases_used)
-		return EXIT_YES; /* this call has opened no window */
-	if (now_ms - c->new_lease_ms <= WINDOW_LATE_MS)
-		return EXIT_YES;
-	c->is_applied = true;
-	result = store_lease_renew(c->store, c->new_lease, &ttl_s, &c->err);
-	*is_over = clock_now_ms() - now_ms >= ttl_s * 1000; /* the TTL of an expired lease is 0 */
-	return store_report(result, &c->err);
+	if (result != STORE_DONE || c->reply.item_count == 0 ||
+	    !has_own_mark(c, c->reply.items[0].value))
+		return result;
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN,
+					      .txn = { .compare_count = 1, .success_count = 1 } });
+	kv_program_add_compare(&p, store_not_written_after(call, c->reply.items[0].mod_revision));
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_DELETE, .del.keys = call });
+	result = store_run_idempotent(c->store, &p, &c->reply, nullptr, &c->err);
+	kv_program_release(&p);
+	return result;
+}
+
+/* Undo a temporary change, with its idempotency key, and read the counter for a new attempt. */
+static enum exit_code withdraw(struct change_context *c)
+{
+	enum store_result result = c->rule->call != NULL ? forget_call(c) : STORE_DONE;
+
+	if (result != STORE_DONE)
+		return store_report(result, &c->err);
+	c->is_applied = c->are_leases_used = false;
+	revoke_leases(c); /* the store may not have ended the shard's lease yet */
+	c->call_lease = c->new_lease = 0;
+	c->expiries++;
+	return read_for_new_leases(c);
 }
 
 /*
- * Like run, but repeat a temporary change whose window has ended before the caller could act,
- * because another caller may have been admitted in its place. An idempotency key would only replay
- * such a change.
+ * Like run, but keep the invariant of window.h. If the window of a temporary change ends before the
+ * caller can act, another caller may have been admitted in its place, so the change starts over.
  */
 static enum exit_code run_within_window(struct change_context *c, struct counter_change *out)
 {
 	for (;;) {
 		enum exit_code code = run(c, out);
-		bool is_over = false;
+		bool is_held = false;
 
-		if (code == EXIT_YES)
-			code = restart_late_window(c, &is_over);
-		if (code != EXIT_YES || !is_over || c->rule->call != NULL)
+		if (code != EXIT_YES || !c->rule->is_temporary)
 			return code;
-		c->is_applied = c->are_leases_used = false;
-		revoke_leases(c); /* the store may not have ended the lease yet */
-		c->new_lease = 0;
-		c->expiries++;
-		code = read_for_new_leases(c);
+		if (!c->are_leases_used)
+			return code; /* this is the result of another call with the same ID */
+		c->is_applied = true;
+		c->window.lease = c->new_lease;
+		code = store_report(window_hold(&c->window, &is_held, &c->err), &c->err);
+		c->new_lease = c->window.lease;
+		if (code != EXIT_YES || is_held)
+			return code;
+		code = withdraw(c);
 		if (code != EXIT_YES)
 			return code;
 	}
@@ -773,6 +779,11 @@ enum exit_code rule_apply(struct store *s, const char *name, const struct counte
 	random_fill(&c.mark, sizeof(c.mark));
 	/* A temporary change gets a shard of its own, with a random number. 0 is the main key. */
 	counter_key(&c.key, name, rule->is_temporary ? COUNTER_TEMPORARY + c.mark / 2 : 0);
+	c.window = (struct window){ .store = s,
+				    .key = buf_span(&c.key),
+				    .amount = rule->amount,
+				    .mark = c.mark,
+				    .length_s = rule->ttl_s };
 	c.all = counter_keys(&c.all_ends, name);
 	c.shards = counter_shards(&c.shard_ends, name);
 	if (rule->call != NULL) /* the idempotency key of --id */

@@ -23,7 +23,7 @@ struct counter_rule {
 	uint64_t kept_s; /* retention of the idempotency key; 0: forever */
 	uint64_t ttl_s; /* time to live; 0: unchanged. An addition keeps an existing expiry. */
 	bool is_sequence; /* the counter issues unique numbers, so a restore must raise it */
-	bool is_temporary; /* ttl_s applies only to this change, which gets its own key */
+	bool is_temporary; /* ttl_s applies only to this addition, which gets its own key */
 	uint64_t timeout_ms; /* the store's timeout for each request */
 };
 
@@ -36,6 +36,7 @@ struct counter_change {
  * Apply rule to the named counter, treating a missing counter as 0. Return:
  * - EXIT_YES if the change was applied. out->after is exact. out->before is unreliable if the
  *   result is replayed for an idempotency key, or if other shards changed concurrently.
+ *   For a temporary change that is not replayed, the invariant of window.h holds.
  * - EXIT_NO if has_expected or has_most prevents the change. out->before is the current value.
  * - EXIT_UNKNOWN if the change may have been applied, or was applied but its result is unavailable.
  * - EXIT_KEY_REUSED if the idempotency key was used for another amount.

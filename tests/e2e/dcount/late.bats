@@ -210,9 +210,10 @@ window_has_aged()
 	post lease/timetolive "{\"ID\":\"$(only_lease)\"}" | jq -e '.TTL | tonumber < 3599'
 }
 
+# start_limit [OPTION...]
 start_limit()
 {
-	dcount limit -s "$late_url" -t 1m --per 1h mail 1 >admitted 2>errors 3>&- &
+	dcount limit -s "$late_url" -t 1m --per 1h "$@" mail 1 >admitted 2>errors 3>&- &
 	caller=$!
 }
 
@@ -231,16 +232,22 @@ start_limit()
 
 # bats test_tags=slow,ci
 @test "dcount limit: after a late response, the window starts anew" {
+	dcount watch mail >seen 3>&- 4>&- &
+	wait_until 60 test -s seen
 	late_rule stall /txn
-	late_rule stall lease/keepalive
-	start_limit
+	touch -d @1800000000 now
+	FIXED_CLOCK_FILE=$PWD/now with_clock fixed_clock start_limit
 	late_await_stall
 	wait_until 60 window_has_aged
-	late_resume
-	late_await_stall 2
+	touch -d @1800001000 now
 	late_resume
 	assert_job_status "$caller" 0
 	assert_file_is admitted 1
+	assert_equal "$(post lease/leases | jq '.leases | length')" 1
+	FIXED_CLOCK=1800004599 run -1 with_clock fixed_clock dcount limit -t 1m --per 1h mail 1
+	dcount set mail 7
+	wait_until 60 grep -qx 7 seen
+	assert_file_is seen $'0\n1\n7'
 }
 
 # bats test_tags=slow,ci
@@ -253,4 +260,17 @@ start_limit()
 	dcount limit -t 1m --per 1h mail 1
 	late_resume
 	assert_job_status "$caller" 1
+}
+
+# bats test_tags=slow,ci
+@test "dcount limit: --id does not admit a caller whose response comes after the window" {
+	late_rule stall /txn
+	start_limit --id first --keep-for 0
+	late_await_stall
+	wait_until 60 window_has_aged
+	end_window
+	dcount limit -t 1m --per 1h mail 1
+	late_resume
+	assert_job_status "$caller" 1
+	run -1 dcount limit -t 1m --per 1h --id first --keep-for 0 mail 1
 }

@@ -103,6 +103,8 @@ class Model(late_proxy.LateProxy):
         if revision == revision_before:
             return response
         call = request.call
+        if "--per" in call.words and values == values_before:
+            return response  # it has only extended its window
         call.results.append(sum(values))
         print(f"changed by {call.words}: {values_before} -> {values}")
         if call.words[0] == "del":
