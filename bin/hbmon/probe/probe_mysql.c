@@ -32,7 +32,8 @@ enum server_error : uint16_t {
 	ERROR_TOO_MANY_CONNECTIONS = 1040,
 	ERROR_SHUTDOWN = 1053,
 	ERROR_HOST_BANNED = 1129,
-	ERROR_HOST_WITHOUT_ACCOUNT = 1130
+	ERROR_HOST_WITHOUT_ACCOUNT = 1130,
+	ERROR_OFFLINE = 3032 /* MySQL sends it only if the user has an account */
 };
 
 /* --- The URL. */
@@ -95,6 +96,10 @@ static void add_packet(struct buf *out, uint8_t sequence, struct span payload)
 	buf_add(out, payload);
 }
 
+/*
+ * The login must not name mysql_native_password. If MariaDB imitates an account with
+ * mysql_old_password, it would break off that handshake, and count that as the host's error.
+ */
 static struct span login(void)
 {
 	return SPAN_LITERAL(
@@ -104,7 +109,7 @@ static struct span login(void)
 		"\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0" /* 23 reserved bytes */
 		USER "\0"
 		"\0" /* the size of the password's hash */
-		"mysql_native_password\0");
+		"caching_sha2_password\0");
 }
 
 /*
@@ -143,7 +148,8 @@ static enum probe_verdict judge_error(struct span payload, bool is_greeting, str
 	code = number_at(span_from(payload, 1), code_bytes);
 	/* Any other error after the greeting concerns only this login. */
 	if (!is_greeting && code != ERROR_TOO_MANY_CONNECTIONS && code != ERROR_SHUTDOWN &&
-	    code != ERROR_HOST_BANNED && code != ERROR_HOST_WITHOUT_ACCOUNT)
+	    code != ERROR_HOST_BANNED && code != ERROR_HOST_WITHOUT_ACCOUNT &&
+	    code != ERROR_OFFLINE)
 		return conclude(PROBE_VERDICT_READY, detail);
 	if (span_starts(message, SPAN_LITERAL("#")))
 		message = span_from(message, state_bytes);

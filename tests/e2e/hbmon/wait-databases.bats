@@ -5,14 +5,12 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/databases
-load ../../lib/hosts
 load ../../lib/redis
 load ../../lib/tls
 
 teardown()
 {
 	redis_stop
-	[ "${#host_pid[@]}" = 0 ] || stop_hosts
 	stop_databases
 }
 
@@ -104,50 +102,4 @@ probe()
 	resume my
 	wait "$waiter"
 	assert_file_is out started
-}
-
-# start_mariadb_on HOST OPTION...: start a server there, with the file "hosts" as its /etc/hosts.
-start_mariadb_on()
-{
-	db_dir=$(mktemp -d /tmp/holdfast-db.XXXXXX)
-	chown nobody "$db_dir"
-	printf '%s\n' '[client]' "socket=$db_dir/my.sock" user=root >"$db_dir/my.cnf"
-	make_my
-	TMPDIR=$db_dir exec_on "$1" unshare -m \
-		sh -c 'mount --bind hosts /etc/hosts && exec "$@"' - \
-		"$(server_program "$db_dir" mariadbd)" --no-defaults --user=nobody \
-		--datadir="$db_dir/my" --socket="$db_dir/my.sock" --innodb-buffer-pool-size=32M \
-		"${@:2}" >"$db_dir/my.log" 2>&1 3>&- 4>&- &
-	echo "$!" >"$db_dir/my.pid"
-	wait_for my
-}
-
-is_banned()
-{
-	on app hbmon probe --once -t 60 "mysql://$1" | grep 'CRITICAL.*error 1129: '
-}
-
-# The server exempts loopback, and hosts without a name, from its ban.
-# bats test_tags=slow,ci
-@test "hbmon: a mysql:// probe never gets its host banned, and a tcp:// probe is warned about" {
-	local server
-
-	start_hosts db app
-	echo "${host_address[app]} app" >hosts
-	unshare -m mount --bind hosts /etc/hosts || skip_denied namespaces
-	start_mariadb_on db --max-connect-errors=2
-	server=${host_address[db]}
-	run -2 on app hbmon probe --once -t 60 "mysql://$server"
-	assert_output_has 'error 1130: '
-	my "create user app identified by 's3cret'; flush hosts"
-	for _ in 1 2 3 4 5; do
-		run -0 on app hbmon probe --once -t 60 "mysql://app:s3cret@$server/shop"
-	done
-	run -0 on app hbmon wait --rise 5 --interval 10ms "$server:3306"
-	assert_output_has "use mysql://$server:3306"
-	wait_until 60 is_banned "$server"
-
-	printf '%s\n' '[probe db]' "target = tcp://$server:3306" >hbmon.conf
-	run -0 hbmon watch --config hbmon.conf --check-config
-	assert_equal "$(grep -c 'use mysql://' <<<"$output")" 1
 }

@@ -1,5 +1,5 @@
 /*
- * Tests of the answers to authentication plugins that the MariaDB of the other tests lacks.
+ * Tests of the authentication plugins and errors that the MariaDB of the other tests lacks.
  */
 #include "bin/hbmon/probe/probe_mysql.h"
 
@@ -37,4 +37,17 @@ static void test_probe_mysql__no_answer_counts_towards_a_ban(void **state)
 	assert_int_equal(answer_size("caching_sha2_password"), 0);
 	assert_int_equal(answer_size("client_ed25519"), 64);
 	assert_int_not_equal(answer_size("parsec"), 0);
+}
+
+static void test_probe_mysql__offline_mode_fails_the_check(void **)
+{
+	const struct span input = SPAN_LITERAL("\x01\0\0\0\x0a"
+					       "\x10\0\0\x02\xff\xd8\x0b#HY000offline");
+	struct buf output = BUF_INIT(256);
+	struct err detail;
+
+	assert_int_equal(probe_mysql_converse(nullptr, input, &output, &detail),
+			 PROBE_VERDICT_REJECTING);
+	assert_non_null(strstr(detail.text, "error 3032: offline"));
+	buf_release(&output);
 }
