@@ -81,7 +81,7 @@ static bool is_alive(const struct window *w, uint64_t lease, struct err *err)
 enum extension : uint8_t {
 	EXTENSION_MADE,
 	EXTENSION_TOO_LATE, /* a lease has ended */
-	EXTENSION_NEEDLESS /* the shard is gone although no lease has ended: the counter was reset */
+	EXTENSION_NEEDLESS /* the shard is gone although no lease has ended, so it was reset */
 };
 
 static enum store_result extend(struct window *w, enum extension *out, struct err *err)
