@@ -102,6 +102,14 @@ shorten_etcd_timeouts() {
 	done
 }
 
+# await_write URL: retry a write on one member until it succeeds, or until a minute after start_ms.
+await_write() {
+	until curl -s -m 0.1 -d '{"key":"YQ==","value":"YQ=="}' "$1/v3/kv/put" |
+		grep -q revision; do
+		[ "$(($(now_ms) - start_ms))" -lt 60000 ] || return
+	done
+}
+
 # Kill the leader, retry a write on another member until it succeeds, and restart the old leader.
 measure_failover() {
 	[ "$store" != etcd ] || shorten_etcd_timeouts || return
@@ -111,16 +119,16 @@ measure_failover() {
 		eval "pid=\$pid$leader"
 		start_ms=$(now_ms)
 		kill -9 "$pid"
-		until curl -s -m 0.1 -d '{"key":"YQ==","value":"YQ=="}' "$survivor_url/v3/kv/put" |
-			grep -q revision; do
-			[ "$(($(now_ms) - start_ms))" -lt 60000 ] || return
-		done
+		await_write "$survivor_url" || return
 		note failover "$(($(now_ms) - start_ms))"
 		wait "$pid" 2>/dev/null || true
 		start_ms=$(now_ms)
 		start_member "$leader"
 		# start_member does not wait until etcd is ready.
 		[ "$store" = etcd ] || note start "$(($(now_ms) - start_ms))"
+		# A member reports its status before it has rejoined. Without this wait, the next
+		# kill would leave no quorum, and would measure the rest of this restart.
+		await_write "$leader_url" || return
 	done
 }
 
