@@ -19,6 +19,12 @@
 
 #define DIGITS "0123456789"
 #define WHITESPACE " \t\n"
+#define LOG_SEPARATORS WHITESPACE "\"" /* the quote keeps the strings of JSON apart */
+
+enum {
+	LOG_PASSWORD_BYTES_MAX =
+		256 /* how far a password in a log may continue after a separator */
+};
 
 /*
  * Replace the text between two delimiters, such as ':' and '@', with at most stars_max asterisks.
@@ -42,14 +48,28 @@ static bool is_port(const char *colon)
 	return digits > 0 && strchr("/?#,:;)'\"" WHITESPACE, colon[1 + digits]) != NULL;
 }
 
+/* Return the colon after the first name in the authority of a URL, or NULL. */
+static char *find_colon(char *authority)
+{
+	char *colon = authority + strcspn(authority, ":/[" WHITESPACE);
+
+	return *colon == ':' ? colon : NULL;
+}
+
+/* Return the colon at which a password starts, provided that an '@' follows, or NULL. */
+static char *find_password(char *authority)
+{
+	char *colon = find_colon(authority);
+
+	return colon == NULL || is_port(colon) ? NULL : colon;
+}
+
 /* Hide the password of the URL whose authority starts here. Return where to continue. */
 static char *hide_after_scheme(char *authority, size_t stars_max)
 {
-	char *colon = authority + strcspn(authority, ":/[" WHITESPACE), *at;
+	char *colon = find_password(authority);
+	char *at = colon == NULL ? NULL : strchr(colon, '@');
 
-	if (*colon != ':' || is_port(colon))
-		return authority;
-	at = strchr(colon, '@');
 	if (at == NULL)
 		return authority;
 	/* The password may contain an '@' itself, so it extends to the last one of the word. */
@@ -169,18 +189,41 @@ bool redact_is_ambiguous(struct span text)
 	return span_find(text, '@') < text.len;
 }
 
+/* Return the URL that starts here, up to whitespace or to the "://" of the next one in a list. */
+static struct span first_url(const char *start, const char *authority)
+{
+	const size_t size = strcspn(authority, WHITESPACE);
+	const char *next = memmem(authority, size, "://", strlen("://"));
+
+	return span_of(start, (size_t)((next == NULL ? authority + size : next) - start));
+}
+
 /* Hide each ambiguous URL whose scheme starts with `name`, up to its last '@'. */
 static void hide_ambiguous(char *text, const char *name)
 {
 	for (char *p = strcasestr(text, name); p != NULL; p = strcasestr(p + 1, name)) {
-		struct span word = span_of(p, strcspn(p, WHITESPACE));
-		struct span rest = url_after_scheme(word);
-		const char *next = memmem(rest.data, rest.len, "://", 3);
+		const struct span rest = url_after_scheme(span_of(p, strcspn(p, WHITESPACE)));
+		const struct span word = first_url(p, rest.data);
 
-		if (next != NULL) /* a list of URLs */
-			word.len = (size_t)(next - p);
 		if (redact_is_ambiguous(word))
 			(void)hide(p + (rest.data - p) - 1, memrchr(p, '@', word.len), 3);
+	}
+}
+
+/* Hide each password that reads as a port and a path, as in ftp://me:12/cd@host. */
+static void hide_false_ports(char *text)
+{
+	for (char *p = strstr(text, "://"); p != NULL; p = strstr(p + 1, "://")) {
+		char *const authority = p + strlen("://"), *const colon = find_colon(authority);
+		const struct span word = first_url(authority, authority);
+		const struct url url = url_split(word);
+		struct url_host host;
+
+		if (colon == NULL || span_find(url.path, '@') == url.path.len)
+			continue;
+		if (url_parse_host(url.authority, &host) == NULL && is_evident_host(host))
+			continue;
+		(void)hide(colon, memrchr(word.data, '@', word.len), 3);
 	}
 }
 
@@ -218,6 +261,58 @@ void redact_urls(char *text)
 	hide_ambiguous(text, "http");
 	hide_ambiguous(text, "redis");
 	hide_ambiguous(text, "valkey");
+	hide_false_ports(text);
+}
+
+/* Return whether a word ends inside what may be the password of a URL. */
+static bool ends_in_password(char *word)
+{
+	for (char *p = strstr(word, "://"); p != NULL; p = strstr(p + 1, "://")) {
+		const char *colon = find_password(p + strlen("://"));
+
+		if (colon != NULL && strchr(colon, '@') == NULL)
+			return true;
+	}
+	return false;
+}
+
+/* Return the end of a word in a log. A password continues up to the next '@' in its line. */
+static char *find_word_end(char *word)
+{
+	char *const end = word + strcspn(word, LOG_SEPARATORS);
+	const char separator = *end;
+	char *at;
+
+	*end = '\0';
+	const bool continues = ends_in_password(word);
+	*end = separator;
+	at = continues ? memchr(end, '@', strnlen(end, LOG_PASSWORD_BYTES_MAX)) : NULL;
+	if (at == NULL || memchr(end, '\n', (size_t)(at - end)) != NULL)
+		return end;
+	return at + strcspn(at, LOG_SEPARATORS);
+}
+
+/* Each word is taken alone, and can only get shorter. */
+void redact_log(struct buf *log)
+{
+	char *kept = log->data;
+
+	if (log->size == 0)
+		return;
+	for (char *word = log->data, *end; word <= log->data + log->size; word = end + 1) {
+		char separator;
+
+		end = find_word_end(word);
+		separator = *end;
+		*end = '\0';
+		if (strstr(word, "://") != NULL) {
+			redact_valid_url(word);
+			hide_false_ports(word);
+		}
+		kept = strchr(memmove(kept, word, strlen(word) + 1), '\0');
+		*kept++ = separator;
+	}
+	log->size = (size_t)(kept - log->data) - 1;
 }
 
 bool redact_vformat(char *text, size_t size, const char *format, va_list args)

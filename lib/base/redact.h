@@ -21,9 +21,16 @@
  * scheme is recognized only if it contains no slash or whitespace. The query parameters password
  * and sslpassword are hidden too, up to the next ampersand or whitespace. So is NAME in
  * redis://NAME@HOST and http[s]://NAME[:PASSWORD]@HOST, which may be a password or a token. An
- * ambiguous URL is hidden up to its last '@'.
+ * ambiguous URL is hidden up to its last '@'. So are a port and a path that contains an '@', which
+ * may be a password, unless the URL starts with an IP address or localhost.
  */
 void redact_urls(char *text);
+
+/*
+ * Like redact_urls, for the output of another program, which may have many lines and NUL bytes.
+ * Only URLs with a scheme are changed, and one without a port keeps its host and path.
+ */
+void redact_log(struct buf *log);
 
 /*
  * Format a message into `size` bytes (at least 16), and apply redact_urls. If the message is cut,

@@ -19,11 +19,8 @@
 enum {
 	SECRET_BYTES_MIN = 8,
 	WORD_BYTES_MAX = 11, /* a value of lowercase letters up to this size may be a word */
-	PASSWORD_BYTES_MAX = 256, /* how far the end of a password is sought after a separator */
 	PART_BYTES_MIN = 4 /* of a truncated value; a shorter match is probably a coincidence */
 };
-
-#define LOG_SEPARATORS " \t\n\""
 
 /* Each list of texts in names is separated by spaces. */
 #define SECRET_ENDINGS "PASS PASSWORD PASSWD PASSPHRASE SECRET TOKEN _PWD"
@@ -149,51 +146,6 @@ static void mask_quoted(struct span text, struct span secret, char *copy)
 			memset(copy + i, '*', quoted_size(span_from(text, i), secret));
 }
 
-/*
- * Return the end of a word in a log. A separator in the password of a URL does not end it, so a
- * word that stops after "SCHEME://USER:" and more than a port extends to the '@' in its line.
- */
-static char *find_word_end(char *word)
-{
-	char *const end = word + strcspn(word, LOG_SEPARATORS);
-	const char *colon = memmem(word, (size_t)(end - word), "://", strlen("://"));
-	char *at;
-
-	if (colon == nullptr)
-		return end;
-	colon += strlen("://");
-	colon += strcspn(colon, ":/[@" LOG_SEPARATORS);
-	if (*colon != ':' || memchr(colon, '@', (size_t)(end - colon)) != nullptr)
-		return end;
-	if (strchr("/?#,:;)'" LOG_SEPARATORS, colon[1 + strspn(colon + 1, "0123456789")]) !=
-	    nullptr)
-		return end; /* a port, or the colon before a message */
-	at = memchr(end, '@', strnlen(end, PASSWORD_BYTES_MAX));
-	if (at == nullptr || memchr(end, '\n', (size_t)(at - end)) != nullptr)
-		return end;
-	return at + strcspn(at, LOG_SEPARATORS);
-}
-
-/* Hide the passwords in the URLs of a log. Each word is taken alone, and can only get shorter. */
-static void mask_urls(struct buf *log)
-{
-	const char *const limit = log->data + log->size;
-	char *kept = log->data;
-
-	for (char *word = log->data, *end; word <= limit; word = end + 1) {
-		char separator;
-
-		end = find_word_end(word);
-		separator = *end;
-		*end = '\0';
-		if (strstr(word, "://") != nullptr)
-			redact_valid_url(word);
-		kept = strchr(memmove(kept, word, strlen(word) + 1), '\0');
-		*kept++ = separator;
-	}
-	log->size = (size_t)(kept - log->data) - 1;
-}
-
 /* The search uses the original, because one secret may contain another. */
 bool credentials_mask(const struct output_capture *capture, enum capture_kind kind, struct buf *out)
 {
@@ -220,7 +172,7 @@ bool credentials_mask(const struct output_capture *capture, enum capture_kind ki
 			mask_whole(text, value, out->data);
 			mask_quoted(text, value, out->data);
 		} else if (!is_log || !redact_has_password(value.data)) {
-			continue; /* otherwise, mask_urls would miss a part of this URL */
+			continue; /* otherwise, redact_log would miss a part of this URL */
 		}
 		if (lacks_start)
 			memset(out->data, '*', overlap_of(value, text));
@@ -228,6 +180,6 @@ bool credentials_mask(const struct output_capture *capture, enum capture_kind ki
 		memset(out->data + text.len - tail_size, '*', tail_size);
 	}
 	if (is_log)
-		mask_urls(out);
+		redact_log(out);
 	return !span_equal(buf_span(out), text);
 }

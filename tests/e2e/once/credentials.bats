@@ -96,7 +96,7 @@ is_stored()
 
 @test "credentials: a URL's password may have a space or a quote, and other text stays" {
 	cat >kept <<-'EOF'
-		http://host: refused; write to me@b
+		http://host:80: refused; write to me@b
 		{"url":"http://host:80","owner":"me@b"} http://host:80/x me@b
 		http://host:x
 		me@b
@@ -107,6 +107,19 @@ is_stored()
 	assert_equal "$(head -n 1 log)" \
 		"'postgres://app:***@db/shop' {\"url\":\"amqp://u:***@q\"}"
 	sed -n 2,5p log | cmp - kept
+}
+
+@test "credentials: a URL's password may start like a port, or with punctuation" {
+	cat >secret <<-'EOF'
+		postgres://app:1234/hidden@db/shop https://app:12/hidden@host/file
+		postgres://app:"hidden"@db postgres://app:/hid den@db postgres://app: hidden@db
+		postgres://me@corp:hid den@db amqp://a:1,amqp://u:hid den@q
+	EOF
+	echo 'amqp://u:1234@q' >digits
+	once key -c 'cat digits secret >&2'
+	run ! is_stored hid
+	run ! is_stored den
+	run ! is_stored u:1234
 }
 
 @test "credentials: nested values, and the parts that truncation leaves, are masked too" {

@@ -21,6 +21,18 @@ static void check_format(const char *text)
 	mem_free(whole);
 }
 
+static void check_log(struct span text)
+{
+	struct buf log = BUF_INIT(text.len + 1);
+
+	buf_add(&log, text);
+	redact_log(&log);
+	fuzz_require(log.size <= text.len);
+	if (span_find(text, '@') == text.len && span_find(text, '=') == text.len)
+		fuzz_require(span_equal(buf_span(&log), text));
+	buf_release(&log);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	char *text = mem_copy(data, size);
@@ -28,6 +40,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	bool may_change = strchr(text, '@') != NULL || strchr(text, '=') != NULL;
 
 	check_format(text);
+	check_log(span_of(data, size));
 	redact_urls(text);
 	fuzz_require(strlen(text) <= before);
 	fuzz_require(may_change || span_equal(span_str(text), span_of(data, before)));

@@ -62,6 +62,14 @@ static void test_redact__hides_the_user_of_an_http_url(void **state)
 	assert_string_equal(redact_address(span_str("http://token@db:1")).text, "http://***@db:1");
 }
 
+static void test_redact__hides_a_password_that_starts_like_a_port(void **state)
+{
+	(void)state;
+	assert_redacted("postgres://app:1234/x@db/shop", "postgres://app:***@db/shop");
+	assert_redacted("ftp://me:12/c@d@host: down, me@b", "ftp://me:***@host: down, me@b");
+	assert_redacted("ftp://a:1/x,ftp://me:12/cd@b:2", "ftp://a:1/x,ftp://me:***@b:2");
+}
+
 static void test_redact__leaves_other_text_alone(void **state)
 {
 	static const char *const texts[] = { "",
@@ -71,6 +79,9 @@ static void test_redact__leaves_other_text_alone(void **state)
 					     "http://[::1]:80/a@b",
 					     "http://10.0.0.1/a@b",
 					     "postgres://me@db:1",
+					     "postgres://db:5432/x?user=me@corp",
+					     "ftp://localhost:21/a@b",
+					     "ftp://me@10.0.0.1:21/a@b",
 					     "https://db?to=me@example.org",
 					     "http://db:2379: user me@example.org is unknown",
 					     "photos/12:30@2x.png: no such file",
