@@ -436,6 +436,9 @@ static enum exit_code run_after_probe(struct attempts *a)
 	if (answer == EXIT_UNKNOWN)
 		return answer;
 	a->call->is_confirmed = answer == EXIT_YES;
+	/* The probe has confirmed this call's work, so the result belongs to its file, if any. */
+	if (a->call->is_confirmed && a->record->lacks_file)
+		once_call_bind_input(a->call);
 	return answer == EXIT_YES ? finish(a) : run_with_retries(a);
 }
 

@@ -12,9 +12,11 @@
  *   the value of each exported variable that the line names, except credentials and ONCE_*. Only
  *   the end of the record, or an ordinary failure of a command without steps, frees the key. A
  *   failure does not free it after a crash, because the crashed attempt may have had an effect.
- * - A regular file on standard input counts as such a variable if its offset is 0, unless the key
- *   has steps or a slot.
- * - So does the working directory on each host, for an item of a batch that is a relative path.
+ * - For an item of a batch that is a relative path, the working directory on each host counts as
+ *   such a variable.
+ * - So does a regular file on standard input, in the calls that have one at offset 0, unless the
+ *   key has steps or a slot. If that file has data, it also disagrees with a result that was made
+ *   without any file. A terminal, /dev/null and a pipe are all alike.
  * - A later call runs, waits or replays only if it agrees with every attempt since then. Otherwise,
  *   it exits with status 122.
  * - --diverge NAME= excuses that variable in that call. It never lets a later call pass.
@@ -172,6 +174,14 @@ static bool binds_input(const struct once_call *call)
 	       r->base_size == 0;
 }
 
+void once_call_bind_input(struct once_call *call)
+{
+	/* An item gets no input. Empty input with --stdin has the fingerprint of a plain call. */
+	call->run.record.lacks_file = !call->has_own_input || call->options->reads_input;
+	if (binds_input(call))
+		key_variables_add_input(&call->run);
+}
+
 void once_call_bind(struct once_call *call)
 {
 	if (is_key_free(&call->run.record)) {
@@ -181,8 +191,7 @@ void once_call_bind(struct once_call *call)
 		/* Keep the first fingerprint, so that another path needs --diverge every time. */
 		key_variables_add_attempt(&call->run, buf_span(&call->variables));
 	}
-	if (binds_input(call))
-		key_variables_add_input(&call->run);
+	once_call_bind_input(call);
 	if (call->directory != NULL)
 		key_variables_add_directory(&call->run, call->directory);
 }

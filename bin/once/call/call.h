@@ -55,6 +55,9 @@ struct once_call {
 /* Put this call's command, variables and input file into the record, before claiming it. */
 void once_call_bind(struct once_call *call);
 
+/* Put only the input file, or its absence, into the record. */
+void once_call_bind_input(struct once_call *call);
+
 /*
  * Return what the record that was last read means for this call, without contacting the store.
  * ONCE_UNDECIDED means that the command, or the probe of --on-crash, may run.

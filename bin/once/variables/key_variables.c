@@ -200,21 +200,32 @@ void key_variables_upgrade(struct once_run *run, uint64_t print, struct span var
 
 /* --- Standard input. */
 
-/*
- * Describe standard input like a variable, by its size and a hash of its start. Return false if it
- * is not a regular file at offset 0 that can be read.
- */
-static bool describe_input(char text[static INPUT_TEXT_BYTES])
+enum input_kind : uint8_t {
+	INPUT_NO_FILE, /* such as a terminal, /dev/null or a pipe */
+	INPUT_UNKNOWN_FILE, /* a regular file that is unreadable, or whose offset is not 0 */
+	INPUT_EMPTY_FILE,
+	INPUT_FILE
+};
+
+struct input {
+	enum input_kind kind;
+	char text[INPUT_TEXT_BYTES]; /* like a variable; empty unless the contents are known */
+};
+
+/* Describe standard input. A file is known by its size and a hash of its start. */
+static struct input describe_input(void)
 {
+	struct input input;
 	uint64_t offset = 0;
 	struct xxh *hash;
 	struct stat st;
 	char *piece;
 	int64_t n;
 
-	if (fd_stat(STDIN_FILENO, &st) < 0 || !S_ISREG(st.st_mode) ||
-	    lseek(STDIN_FILENO, 0, SEEK_CUR) != 0)
-		return false;
+	if (fd_stat(STDIN_FILENO, &st) < 0 || !S_ISREG(st.st_mode))
+		return (struct input){ .kind = INPUT_NO_FILE };
+	if (lseek(STDIN_FILENO, 0, SEEK_CUR) != 0)
+		return (struct input){ .kind = INPUT_UNKNOWN_FILE };
 	hash = xxh_new(XXH_3);
 	piece = mem_alloc(PIECE_BYTES);
 	while ((n = fd_read_at(STDIN_FILENO, piece, PIECE_BYTES, offset)) > 0 &&
@@ -222,22 +233,33 @@ static bool describe_input(char text[static INPUT_TEXT_BYTES])
 		xxh_add(hash, span_of(piece, (size_t)n));
 		offset += (uint64_t)n;
 	}
-	(void)snprintf(text, INPUT_TEXT_BYTES, INPUT_ENTRY_NAME "=%" PRIu64 " %" PRIx64,
+	input.kind = offset == 0 ? INPUT_EMPTY_FILE : INPUT_FILE;
+	(void)snprintf(input.text, sizeof(input.text), INPUT_ENTRY_NAME "=%" PRIu64 " %" PRIx64,
 		       (uint64_t)st.st_size, xxh_value(hash));
 	mem_free(piece);
 	xxh_free(hash);
-	return n >= 0;
+	return n < 0 ? (struct input){ .kind = INPUT_UNKNOWN_FILE } : input;
 }
 
 bool key_variables_agree_on_input(const struct once_run *run, struct variable_conflict *out)
 {
 	const struct stored_variable stored = find_stored(run, SPAN_LITERAL(INPUT_ENTRY_NAME));
 	const struct span name = SPAN_LITERAL("STDIN");
-	char input[INPUT_TEXT_BYTES];
+	/* An attempt that has left no result must not keep the user from adding the file. */
+	const bool lacked_file = run->record.lacks_file && run->record.state == REQUEST_DONE;
+	struct input input;
 
-	if (!stored.has_entry || once_run_exempts_variable(run, name))
+	if ((!stored.has_entry && !lacked_file) || once_run_exempts_variable(run, name))
 		return true;
-	if (!describe_input(input) || matches(run, span_str(input), stored))
+	input = describe_input();
+	if (lacked_file && input.kind == INPUT_FILE) {
+		*out = (struct variable_conflict){ .name = name,
+						   .is_input = true,
+						   .lacked_file = true };
+		return false;
+	}
+	if (!stored.has_entry || input.text[0] == '\0' ||
+	    matches(run, span_str(input.text), stored))
 		return true;
 	*out = (struct variable_conflict){ .name = name,
 					   .has_several_values = stored.value == SEVERAL_VALUES,
@@ -258,10 +280,11 @@ static void add_optional(struct once_run *run, struct span variable)
 
 void key_variables_add_input(struct once_run *run)
 {
-	char input[INPUT_TEXT_BYTES];
+	const struct input input = describe_input();
 
-	if (describe_input(input))
-		add_optional(run, span_str(input));
+	run->record.lacks_file = input.kind == INPUT_NO_FILE;
+	if (input.text[0] != '\0')
+		add_optional(run, span_str(input.text));
 }
 
 /* --- The working directory. */

@@ -14,6 +14,7 @@ struct variable_conflict {
 	struct span name; /* points into the list of variables */
 	bool has_several_values; /* the earlier attempts disagree, so no value matches */
 	bool is_input; /* the difference is in standard input, which --diverge calls `name` */
+	bool lacked_file; /* with is_input: the result was made without a file */
 	bool is_directory; /* likewise, in the working directory */
 };
 
@@ -36,12 +37,15 @@ void key_variables_add_attempt(struct once_run *run, struct span variables);
  */
 void key_variables_upgrade(struct once_run *run, uint64_t print, struct span variables);
 
-/* Record a regular file on standard input like a variable, if its offset is 0. */
+/*
+ * Record a regular file on standard input like a variable, if its offset is 0. Set
+ * run->record.lacks_file to whether the input is no regular file.
+ */
 void key_variables_add_input(struct once_run *run);
 
 /*
- * Like key_variables_agree, for that file. Any input agrees if none is recorded, and so does one
- * that is not such a file.
+ * Like key_variables_agree, for that file. Unless it is empty, it also conflicts with a result that
+ * was made without a file. Any other input agrees.
  */
 bool key_variables_agree_on_input(const struct once_run *run, struct variable_conflict *out);
 

@@ -138,6 +138,17 @@ static enum exit_code refuse_changed_input(struct once_call *call)
 	char age[NUM_TEXT_BYTES];
 
 	format_age(r, age);
+	if (call->conflict.lacked_file) {
+		log_error_hint(
+			LOG_TEXT(
+				"%s: the command ran without a file as standard input (%s, %s ago)",
+				call->run.key, r->where, age),
+			"if it needs no input, add </dev/null; if a pipe gave it the same data, "
+			"add --diverge STDIN=; to run it with this file, choose another key, or "
+			"first run: %s",
+			hint_for_verb(&call->run, "forget", RUNBOOK_SCRIPT));
+		return EXIT_KEY_REUSED;
+	}
 	log_error_hint(
 		LOG_TEXT("%s: key was used with %s as standard input (%s, %s ago)%s", call->run.key,
 			 call->conflict.has_several_values ? "several files" : "a different file",

@@ -82,5 +82,68 @@ setup()
 	done
 	once k -- cat <a.sql
 	once k -- cat </dev/null
-	once pipe -- cat <b.sql
+}
+
+@test "input file: a result that was made without a file is not replayed to a call with one" {
+	local key
+
+	: >empty
+	once null -- cat </dev/null
+	echo a | once pipe -- cat
+	once --stdin saved -- cat </dev/null
+	for key in null pipe saved; do
+		run -122 once "$key" -- cat <a.sql
+		assert_output_has 'ran without a file as standard input'
+		once "$key" -- cat </dev/null
+		once "$key" -- cat < <(:)
+		once "$key" -- cat <empty
+		once --diverge STDIN= "$key" -- cat <a.sql
+		{ read -r _ && once "$key" -- cat; } <a.sql
+	done
+	once each batch -- sh -c cat <<<item
+	run -122 once batch/item -- sh -c cat item <a.sql
+	run -122 once null -- cat <a.sql
+	eval "${output##*first run: }"
+	assert_equal "$(once null -- cat <a.sql)" a
+}
+
+@test "input file: a forgotten redirection can be added after a failure or a crash" {
+	local job=(-c 'cat >>loaded; exit "$(<status)"') key
+
+	echo 1 >status
+	run -1 once failed "${job[@]}" </dev/null
+	echo 120 >status
+	run -120 once rerun "${job[@]}" </dev/null
+	run -120 once confirmed "${job[@]}" </dev/null
+	run -120 once rerun "${job[@]}" <a.sql
+	echo 0 >status
+	once failed "${job[@]}" <a.sql
+	once --on-crash rerun rerun "${job[@]}" <a.sql
+	once --on-crash ask:true confirmed "${job[@]}" <a.sql >/dev/null
+	for key in failed rerun confirmed; do
+		once "$key" "${job[@]}" <a.sql >/dev/null
+		run -122 once "$key" "${job[@]}" <b.sql
+	done
+	assert_file_is loaded $'a\na'
+}
+
+@test "input file: a rerun without the file does not count as its work, but a probe does" {
+	local job=(-c 'cat; exit "$(<status)"')
+
+	echo 120 >status
+	run -120 once rerun "${job[@]}" <a.sql
+	run -120 once confirmed "${job[@]}" <a.sql
+	echo 0 >status
+	once --on-crash rerun rerun "${job[@]}" </dev/null
+	run -122 once rerun "${job[@]}" <a.sql
+	once --on-crash ask:true confirmed "${job[@]}" </dev/null >/dev/null
+	once confirmed "${job[@]}" <a.sql >/dev/null
+}
+
+# The second time, nothing reads the file, so the second call finds it at offset 0.
+@test "input file: a script whose first command reads it can be repeated" {
+	local script='once load -- cat && once notify -- echo sent'
+
+	assert_equal "$(sh -c "$script" <a.sql)" $'a\nsent'
+	assert_equal "$(sh -c "$script" <a.sql)" $'a\nsent'
 }

@@ -42,6 +42,19 @@ open_keys()
 	unpack_sample rc.11 once-keys
 	run -122 once load -- cat <other
 	SECRET_NAME=second run -122 once backup -c "$BACKUP"
+	once load -- cat </dev/null
+	once backup -c "$BACKUP" <other
+}
+
+open_without_file()
+{
+	echo first >rows
+	assert_equal "$(once -q load -- cat </dev/null)" piped
+	run -122 once load -- cat <rows
+}
+
+@test "old keys: a result that was made without a file still refuses one" {
+	for_each_sample once-input open_without_file
 }
 
 # The sample was written on the host "fixture".
