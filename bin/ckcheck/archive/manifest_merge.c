@@ -10,14 +10,12 @@
 
 #include "base/mem.h"
 #include "base/path.h"
-#include "base/shell_quote.h"
 #include "base/utf8.h"
 #include "collections/map.h"
-#include "os/log.h"
+#include "bin/ckcheck/archive/known_failure.h"
 #include "bin/ckcheck/archive/manifest_copy.h"
 #include "bin/ckcheck/lines/line_verdict.h"
 #include "bin/ckcheck/scan/chdir.h"
-#include "bin/ckcheck/scan/sidecars.h"
 #include "bin/ckcheck/scan/walk.h"
 
 #include "base/banned.h"
@@ -35,7 +33,7 @@ static bool is_usable(const struct merge *m, const struct manifest_edit_line *ol
 	if (old == NULL || old->name == NULL)
 		return false;
 	if (m->result->mode == EDIT_MANIFEST && manifest_edit_is_special(old))
-		return false; /* see refuse_special_failure */
+		return false; /* an update cannot write it */
 	return old->has_record || !m->copy.needs_record;
 }
 
@@ -54,14 +52,6 @@ static const struct manifest_edit_line *find_equal(const struct manifest_edit *l
 	       !(is_comparable(first, wanted) && span_equal(first->digest, wanted->digest)))
 		first = manifest_edit_next(lines, first);
 	return first;
-}
-
-bool manifest_merge_keeps_failure(const struct manifest_edit_line *line)
-{
-	if (!line->stamp.has_failed || stamp_is_none(&line->stamp))
-		return false;
-	/* A backup job may have delivered a new version of the file before its manifest. */
-	return line->condition == CONDITION_CORRUPT || !line->is_replaced;
 }
 
 bool manifest_merge_renews_failed(const struct manifest_edit *edit)
@@ -90,56 +80,22 @@ static bool is_written(const struct manifest_edit *edit)
 	return edit->mode == EDIT_MANIFEST || manifest_merge_renews_failed(edit);
 }
 
-/* Return whether a line has failed, and its file has been neither replaced nor edited since. */
-static bool has_open_failure(const struct manifest_edit_line *old)
-{
-	struct stamp now;
-	struct stat st;
-	int r;
-
-	if (!manifest_merge_keeps_failure(old))
-		return false;
-	r = subtree_stat(&subtree_named, old->name, &st);
-	if (r < 0)
-		return subtree_is_unknown(r); /* an error does not show that the file is gone */
-	now = stamp_of(&st);
-	if (now.inode != old->stamp.inode)
-		return false;
-	/* A file that has never matched has the manifest's mtime in its stamp, if that is later. */
-	if (old->verified_s == 0)
-		return stamp_age(&now, &old->stamp) != STAMP_NEWER;
-	return stamp_age(&now, &old->stamp) == STAMP_SAME;
-}
-
 /* Return whether the copy's entry, given by its first line, may replace what the manifest says. */
 static bool is_binding(const struct merge *m, const struct manifest_edit_line *old)
 {
+	enum known_failure_file file;
+
 	if (!is_usable(m, old))
 		return false;
-	return !m->copy.has_only_failures ||
-	       has_open_failure(line_verdict_worst(&m->copy.lines, old));
-}
-
-/* Stop an update that would forget a failure, because it cannot take back the line of that file. */
-static enum exit_code refuse_special_failure(const struct merge *m)
-{
-	for (size_t i = 0; i < m->copy.lines.count && m->result->mode == EDIT_MANIFEST; i++) {
-		const struct manifest_edit_line *old = &m->copy.lines.items[i];
-		char *path;
-
-		if (!manifest_edit_is_special(old) || !has_open_failure(old))
-			continue;
-		path = sidecars_path(m->result->state, SIDECAR_FAILED);
-		log_error_hint(
-			LOG_TEXT("cannot update %s: %s has failed, and its good checksum has "
-				 "a format that update cannot write",
-				 m->result->name, old->name),
-			"restore the file and run a scrub; to keep the file as it is, remove %s",
-			HINT_PATH(path));
-		mem_free(path);
-		return EXIT_NO;
-	}
-	return EXIT_YES;
+	if (!m->copy.has_only_failures)
+		return true;
+	old = line_verdict_worst(&m->copy.lines, old);
+	if (!known_failure_is_lasting(old))
+		return false;
+	file = known_failure_examine(old, &subtree_named);
+	if (file == KNOWN_FAILURE_MISSING) /* a file that is still listed may come back */
+		return manifest_edit_find(&m->loaded, span_str(old->name)) != NULL;
+	return file == KNOWN_FAILURE_SAME;
 }
 
 /* Return whether the copy's entry replaces the loaded one. Both are given by their first lines. */
@@ -337,28 +293,39 @@ static uint32_t find_algs_for_added(const struct merge *m)
 	return known != 0 && hash_probe(known, NULL) == 0 ? known : 0;
 }
 
+/* Take the loaded lines out of the result, and fill it from both versions. */
+static void merge_copy(struct merge *m, const struct walk_limits *limits)
+{
+	struct manifest_edit *edit = m->result;
+
+	m->loaded = (struct manifest_edit){ .items = edit->items,
+					    .count = edit->count,
+					    .names = edit->names };
+	edit->items = NULL;
+	edit->count = edit->cap = 0;
+	edit->names = (struct key_table){ .count = 0 };
+	edit->verified_algs |= m->copy.lines.verified_algs;
+	edit->is_cache_changed = true;
+	edit->extra_algs = find_extra_algs(m);
+	m->is_listed = mem_zalloc(m->copy.lines.count, sizeof(m->is_listed[0]));
+	merge_lines(m, limits);
+}
+
 enum exit_code manifest_merge(struct manifest_edit *edit, const struct verify_config *config,
 			      struct state_source *source)
 {
 	struct merge m = { .result = edit };
 	enum exit_code code = manifest_copy_load(&m.copy, edit, config, source);
+	const bool examines_files = m.copy.lines.count > 0 || edit->stray_failures > 0;
 	struct chdir_scope visit;
 
-	if (m.copy.lines.count > 0 && !chdir_enter(&visit, config->directory, &subtree_named)) {
+	if (examines_files && !chdir_enter(&visit, config->directory, &subtree_named)) {
 		code = EXIT_NO_INPUT;
-	} else if (m.copy.lines.count > 0) {
-		m.loaded = (struct manifest_edit){ .items = edit->items,
-						   .count = edit->count,
-						   .names = edit->names };
-		edit->items = NULL;
-		edit->count = edit->cap = 0;
-		edit->names = (struct key_table){ .count = 0 };
-		edit->verified_algs |= m.copy.lines.verified_algs;
-		edit->is_cache_changed = true;
-		edit->extra_algs = find_extra_algs(&m);
-		m.is_listed = mem_zalloc(m.copy.lines.count, sizeof(m.is_listed[0]));
-		merge_lines(&m, &config->limits);
-		code = exit_worse(code, refuse_special_failure(&m));
+	} else if (examines_files) {
+		if (m.copy.lines.count > 0)
+			merge_copy(&m, &config->limits);
+		if (code == EXIT_YES)
+			code = known_failure_check(edit, &m.copy.lines, source, &config->limits);
 		chdir_leave(&visit);
 	}
 	if (edit->extra_algs != 0 && edit->mode == EDIT_MANIFEST) {

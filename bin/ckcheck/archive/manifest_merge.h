@@ -14,8 +14,8 @@
  * records of the copy's lines in the state.
  *
  * A tree that is only scrubbed, such as a backup, follows the manifests that it receives. There,
- * the copy wins only for a failed file that has been neither replaced nor given another mtime. That
- * copy is STATE.failed, which each scrub replaces with the result while a file has failed.
+ * the copy wins only for a file whose failure lasts (known_failure.h). That copy is STATE.failed,
+ * which each scrub replaces with the result while a file has failed.
  */
 #ifndef CKCHECK_ARCHIVE_MANIFEST_MERGE_H
 #define CKCHECK_ARCHIVE_MANIFEST_MERGE_H
@@ -25,14 +25,11 @@
 
 /*
  * Merge the copy into `edit`, whose lines and state have just been loaded from `source`. Return
- * EXIT_YES. If a run that writes would lose records because the copy cannot be read, log that and
- * return an exit status.
+ * EXIT_YES. If a run that writes would lose records because the copy cannot be read or lacks
+ * the line of a failure, log that and return an exit status.
  */
 enum exit_code manifest_merge(struct manifest_edit *edit, const struct verify_config *config,
 			      struct state_source *source);
-
-/* Return whether a line of a tree that is only scrubbed would outlast a change of the manifest. */
-bool manifest_merge_keeps_failure(const struct manifest_edit_line *line);
 
 /* Return whether this run maintains STATE.failed. */
 bool manifest_merge_renews_failed(const struct manifest_edit *edit);

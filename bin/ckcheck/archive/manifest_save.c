@@ -19,7 +19,7 @@
  * run's other changes are not.
  *
  * In a tree that is only scrubbed, the good line of every failure is kept in STATE.failed until
- * the failure is resolved (manifest_merge.h). That file gets the lines in memory, because the
+ * the failure is resolved (known_failure.h). That file gets the lines in memory, because the
  * manifest on disk may lack them. A record is keyed by the text of its line, which the merge may
  * have converted, so the order is:
  *
@@ -41,6 +41,7 @@
 #include "os/fs/file.h"
 #include "os/log.h"
 #include "bin/ckcheck/archive/backup.h"
+#include "bin/ckcheck/archive/known_failure.h"
 #include "bin/ckcheck/archive/manifest_merge.h"
 #include "bin/ckcheck/archive/manifest_state.h"
 #include "bin/ckcheck/manifest/mac.h"
@@ -444,7 +445,7 @@ static void save_damage(struct manifest_edit *edit)
 static bool has_lasting_failure(const struct manifest_edit *edit)
 {
 	for (size_t i = 0; i < edit->count; i++)
-		if (manifest_merge_keeps_failure(&edit->items[i]))
+		if (known_failure_is_lasting(&edit->items[i]))
 			return true;
 	return false;
 }
@@ -454,6 +455,13 @@ static bool is_failed_copy_due(const struct manifest_edit *edit)
 {
 	return manifest_merge_renews_failed(edit) && !edit->has_tried_failed_copy &&
 	       has_lasting_failure(edit);
+}
+
+static bool is_failed_copy_obsolete(const struct manifest_edit *edit)
+{
+	if (edit->mode == EDIT_MANIFEST)
+		return edit->history.updated_s != 0; /* STATE.manifest has taken its place */
+	return manifest_merge_renews_failed(edit) && !has_lasting_failure(edit);
 }
 
 /* Replace STATE.failed with the lines in memory, and set failed_copy_code. Log any error. */
@@ -498,7 +506,7 @@ enum exit_code manifest_edit_save_state(struct manifest_edit *edit)
 	if (code != EXIT_YES)
 		return code;
 	remove_beside_state(edit, SIDECAR_PENDING);
-	if (manifest_merge_renews_failed(edit) && !has_lasting_failure(edit)) {
+	if (is_failed_copy_obsolete(edit)) {
 		remove_beside_state(edit, SIDECAR_FAILED);
 		edit->has_tried_failed_copy = false;
 	}

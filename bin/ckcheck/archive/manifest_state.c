@@ -101,12 +101,18 @@ static enum exit_code check_no_copy(const struct manifest_edit *edit, const char
 enum exit_code manifest_state_check_missing(const struct manifest_edit *edit)
 {
 	char *backup = path_join(span_str(edit->recovery), SPAN_LITERAL(RECOVERY_MANIFEST_COPY));
+	char *failed = sidecars_path(edit->state, SIDECAR_FAILED);
 	enum exit_code code = check_no_copy(edit, backup, edit->recovery);
 
-	mem_free(backup);
 	if (code == EXIT_YES)
 		code = check_interrupted(edit);
-	return code == EXIT_YES ? check_no_copy(edit, edit->copy, edit->copy) : code;
+	if (code == EXIT_YES)
+		code = check_no_copy(edit, edit->copy, edit->copy);
+	if (code == EXIT_YES && subtree_has(&subtree_own, edit->state)) /* which has the failures */
+		code = check_no_copy(edit, failed, failed);
+	mem_free(backup);
+	mem_free(failed);
+	return code;
 }
 
 /* Return whether an unrelated file has the name of the state, so that no state can be saved. */

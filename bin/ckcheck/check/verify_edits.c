@@ -21,8 +21,15 @@
 struct verify_edits_file {
 	const char *path; /* in the arena of the lines */
 	const char *alg; /* by which it matches the manifest's line, or NULL */
-	uint32_t file; /* in the core */
+	uint32_t file; /* in the core, or ARCHIVE_NONE if only the state shows its damage */
 };
+
+static void note_failure(void *context, const struct state_record *record)
+{
+	bool *has_failure = context;
+
+	*has_failure |= record->stamp.has_failed;
+}
 
 /*
  * Compare the manifest with its copy. Neither may be loaded if -r has found a packed one, because
@@ -34,14 +41,17 @@ static void compare_with_copy(struct verify_edits *edits)
 	char *path = sidecars_path(edits->state, has_updates ? SIDECAR_COPY : SIDECAR_FAILED);
 	struct manifest_identity copy;
 	const int r = manifest_identity_at(path, &copy);
+	bool may_differ = false;
 	struct err err;
 
 	edits->may_load = !edits->config->is_recursive ||
 			  (manifest_file_check_plain(edits->manifest, &err) == 0 &&
 			   (r < 0 || manifest_file_check_plain(path, &err) == 0));
-	/* A copy that cannot be read may differ. The merge finds out whether that matters. */
-	edits->differs_from_copy =
-		edits->may_load && r != -ENOENT && (r < 0 || copy.checksum != edits->checksum);
+	if (r == -ENOENT) /* the line of a failure may be gone with the copy */
+		state_source_read(&edits->source, note_failure, &may_differ);
+	else /* a copy that cannot be read may differ; the merge finds out whether that matters */
+		may_differ = r < 0 || copy.checksum != edits->checksum;
+	edits->differs_from_copy = edits->may_load && may_differ;
 	mem_free(path);
 }
 
@@ -141,11 +151,30 @@ static const struct manifest_edit_line *find_mismatch(const struct manifest_edit
 	return nullptr;
 }
 
+/* Return whether a line with a failure has come back, and `algs` cannot show that it matches. */
+static bool has_uncompared_failure(const struct manifest_edit *lines,
+				   const struct manifest_edit_line *line, uint32_t algs)
+{
+	return line->source == SOURCE_ALTERED && line->stamp.has_failed &&
+	       (manifest_edit_alg_of(lines, line) & algs) == 0;
+}
+
 /* Return whether a file that mismatches no line of its entry counts as the recorded one. */
 static bool is_recorded(const struct manifest_edit_line *line, const struct difference *d)
 {
 	return line->source == SOURCE_ALTERED ||
 	       (line->source == SOURCE_RECORDED && difference_has_digest(d, line->digest));
+}
+
+static enum verify_edits_verdict defer(struct verify_edits *edits, const char *path,
+				       const char *alg, uint32_t file)
+{
+	edits->undecided = mem_room(edits->undecided, edits->undecided_count, &edits->undecided_cap,
+				    sizeof(edits->undecided[0]));
+	edits->undecided[edits->undecided_count++] = (struct verify_edits_file){
+		.path = arena_copy(&edits->lines->arena, span_str(path)), .alg = alg, .file = file
+	};
+	return VERIFY_LATER;
 }
 
 /* Give the core a file that differs from its line, or matches a foreign one. */
@@ -164,14 +193,7 @@ static enum verify_edits_verdict add_file(struct verify_edits *edits, struct dif
 	if (alg == nullptr &&
 	    archive_is_in_place(&d->stamp, &line->stamp, edits->judgement.core.wall_ms))
 		return VERIFY_FAILED;
-	edits->undecided = mem_room(edits->undecided, edits->undecided_count, &edits->undecided_cap,
-				    sizeof(edits->undecided[0]));
-	edits->undecided[edits->undecided_count++] =
-		(struct verify_edits_file){ .path = arena_copy(&edits->lines->arena,
-							       span_str(d->path)),
-					    .alg = alg,
-					    .file = file };
-	return VERIFY_LATER;
+	return defer(edits, d->path, alg, file);
 }
 
 enum verify_edits_verdict verify_edits_judge(struct verify_edits *edits, const struct hash_job *job,
@@ -188,6 +210,8 @@ enum verify_edits_verdict verify_edits_judge(struct verify_edits *edits, const s
 	if (alg == nullptr && !edits->is_maintained)
 		return VERIFY_FAILED;
 	line = load(edits) ? manifest_edit_find(edits->lines, span_str(job->path)) : nullptr;
+	if (line != nullptr && line->has_lost_failure)
+		return defer(edits, job->path, alg, ARCHIVE_NONE);
 	if (alg != nullptr && (line == nullptr || line->source == SOURCE_RECORDED))
 		return note_match(edits, job->path);
 	if (line == nullptr)
@@ -196,6 +220,8 @@ enum verify_edits_verdict verify_edits_judge(struct verify_edits *edits, const s
 	algs = (alg != nullptr ? job->algs : algs) | edits->extra_algs;
 	if (line->has_extra || job->part_count > 0)
 		algs = 0; /* no plain digests can be compared */
+	if (alg != nullptr && has_uncompared_failure(edits->lines, line, algs))
+		return defer(edits, job->path, alg, ARCHIVE_NONE);
 	d = difference_of_job(job, line->first, &(struct stamp){}, algs, buffer);
 	d.matches_line = alg != nullptr && line->source == SOURCE_FOREIGN;
 	mismatch = find_mismatch(edits->lines, line, &d);
@@ -238,7 +264,8 @@ void verify_edits_decide(struct verify_edits *edits, verify_edits_fn *fn, void *
 		enum verify_edits_verdict verdict =
 			file->alg != nullptr ? VERIFY_OK : VERIFY_EDITED;
 
-		if (edits->judgement.core.files[file->file].verdict == ARCHIVE_DAMAGED)
+		if (file->file == ARCHIVE_NONE ||
+		    edits->judgement.core.files[file->file].verdict == ARCHIVE_DAMAGED)
 			verdict = VERIFY_FAILED;
 		if (verdict == VERIFY_FAILED && file->alg != nullptr)
 			failure_sample_add(&edits->hidden, file->path);

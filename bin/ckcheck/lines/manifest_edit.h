@@ -99,6 +99,7 @@ struct manifest_edit_line {
 	bool is_denied : 1; /* CONDITION_UNREADABLE is due only to a lack of permission */
 	bool is_replaced : 1; /* the file is not the one that the last finished update saw */
 	bool has_lost_verification : 1; /* this run has found another birth than the verified one */
+	bool has_lost_failure : 1; /* its file failed by a line that is gone (known_failure.h) */
 	bool is_only_wanted : 1; /* it counts as failed only because this run is to restore it */
 };
 
@@ -130,7 +131,7 @@ struct manifest_edit {
 	bool is_state_damaged; /* the state file could not be read completely */
 	/* The records of the state that belong to no line, and the failures among them. */
 	uint64_t stray_records, stray_failures;
-	bool is_merge_incomplete; /* lines may be lost, and their copy cannot be read */
+	bool is_merge_incomplete; /* lines may be lost, and no copy can supply them */
 	bool is_cut_off; /* its lines were read from STATE.manifest (manifest_copy_is_cut_off) */
 	bool has_current_copy; /* STATE.manifest has the contents of the manifest */
 	bool has_tried_failed_copy; /* this run has tried to write STATE.failed */

@@ -13,6 +13,7 @@
 #include "base/num.h"
 #include "base/shell_quote.h"
 #include "os/log.h"
+#include "bin/ckcheck/archive/known_failure.h"
 #include "bin/ckcheck/lines/judgement.h"
 #include "bin/ckcheck/lines/line_verdict.h"
 #include "bin/ckcheck/lines/manifest_edit.h"
@@ -42,12 +43,20 @@ struct presence_facts {
 /* Load a version of the manifest. Its faults do not matter, because it is about to be replaced. */
 static bool load(struct sum_guard *guard, const char *path, const char *directory)
 {
-	const struct manifest_edit_options options = { .manifest = path,
-						       .state = path == guard->copy ? guard->state
-										    : NULL };
+	const struct manifest_edit_options options = {
+		.manifest = path, .state = path == guard->manifest ? NULL : guard->state
+	};
 	const struct verify_config config = { .alg = -1, .directory = directory };
 
 	return manifest_edit_peek(&guard->lines, &options, &config);
+}
+
+/* Load a copy of the manifest, whose name is that of the state followed by `suffix`. */
+static bool load_copy(struct sum_guard *guard, const char *suffix, const char *directory)
+{
+	mem_free(guard->copy);
+	guard->copy = sidecars_path(guard->state, suffix);
+	return load(guard, guard->copy, directory);
 }
 
 static uint32_t algs_of(const struct sum_guard *guard, const struct manifest_edit_line *line)
@@ -63,9 +72,9 @@ struct sum_guard *sum_guard_new(const char *manifest, const char *directory)
 
 	guard->manifest = manifest;
 	guard->state = sidecars_path(manifest, SIDECAR_STATE);
-	guard->copy = sidecars_path(guard->state, SIDECAR_COPY);
 	if (state_source_has_other_data(guard->state) == 0 &&
-	    (load(guard, manifest, directory) || load(guard, guard->copy, directory))) {
+	    (load(guard, manifest, directory) || load_copy(guard, SIDECAR_COPY, directory) ||
+	     load_copy(guard, SIDECAR_FAILED, directory))) {
 		guard->is_maintained =
 			guard->lines.history.updated_s != 0 || guard->lines.is_copied_archive;
 		return guard;
@@ -169,20 +178,14 @@ static const struct manifest_edit_line *find_mismatch(const struct sum_guard *gu
 	return line;
 }
 
-/* Without a comparison, a failure lasts until its file is replaced or gets a newer mtime. */
+/* Without a comparison, a failure lasts until its file is replaced or gets another mtime. */
 static void add_uncompared(struct sum_guard *guard, const struct manifest_edit_line *line)
 {
-	struct stamp now;
-	struct stat st;
-
 	if (guard->is_maintained)
 		return; /* there, sum_guard_end finds every failure whose file has not matched */
 	line = line_verdict_worst(&guard->lines, line);
-	if (!line_verdict_is_failure(line->condition) ||
-	    subtree_stat(&subtree_anywhere, line->name, &st) < 0)
-		return;
-	now = stamp_of(&st);
-	if (now.inode == line->stamp.inode && stamp_age(&now, &line->stamp) != STAMP_NEWER)
+	if (line_verdict_is_failure(line->condition) &&
+	    known_failure_examine(line, &subtree_anywhere) == KNOWN_FAILURE_SAME)
 		failure_sample_add(&guard->damaged, line->name);
 }
 

@@ -37,17 +37,23 @@ static void remove_state(const char *manifest, const char *suffix)
 	buf_release(&path);
 }
 
-/* Remove the files from which old records or lines would come back. */
-static void remove_copies(const char *manifest)
+static void remove_copy(const char *manifest, const char *suffix)
 {
-	char *copy = sidecars_path(manifest, SIDECAR_STATE SIDECAR_COPY);
+	char *copy = sidecars_path(manifest, suffix);
 	struct stat st;
 
-	remove_state(manifest, SIDECAR_STATE SIDECAR_PENDING);
-	remove_state(manifest, SIDECAR_RECOVERY "/" RECOVERY_STATE_COPY);
 	if (subtree_stat_regular(&subtree_own, copy, &st) == 0)
 		(void)subtree_remove(&subtree_own, copy); /* a later run reports what it restores */
 	mem_free(copy);
+}
+
+/* Remove the files from which old records or lines would come back. */
+static void remove_copies(const char *manifest)
+{
+	remove_state(manifest, SIDECAR_STATE SIDECAR_PENDING);
+	remove_state(manifest, SIDECAR_RECOVERY "/" RECOVERY_STATE_COPY);
+	remove_copy(manifest, SIDECAR_STATE SIDECAR_COPY);
+	remove_copy(manifest, SIDECAR_STATE SIDECAR_FAILED);
 }
 
 static void add_recorded_roots(struct map *roots, const struct manifest_edit *old)

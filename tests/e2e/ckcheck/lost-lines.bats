@@ -555,6 +555,8 @@ make_backup_as()
 			list_as "${pair#*,}" >S
 		done
 		run -2 ckcheck status --exit-code S
+		run -1 --separate-stderr ckcheck check -q S
+		assert_equal "$(sort <<<"$output" | xargs)" 'FAILED p/2 FAILED p/6'
 		cp -p good/[26] p
 		list_as "${pair#*,}" >S
 		ckcheck scrub -q S
@@ -690,6 +692,124 @@ make_backup_as()
 	cp kept S.state.failed
 	run -1 --separate-stderr ckcheck scrub -q S
 	assert_output_is $'FAILED\tp/6'
+}
+
+# flip_digit FILE: change the checksum of p/6 in FILE to another valid one.
+flip_digit()
+{
+	sed -i '/6$/{s/^0/1/;t;s/^./0/}' "$1"
+}
+
+# bats test_tags=slow,ci
+@test "ckcheck: a backup's FAILED file does not become good when its good line is gone" {
+	local loss copy=S.state.failed
+
+	for loss in "flip_digit $copy" "sed -i s/6$/x/ $copy" "sed -i /6$/d $copy" "rm $copy"; do
+		echo "$loss"
+		make_backup
+		sha256sum p/* >S
+		run -1 ckcheck scrub -q S
+		eval "$loss"
+		for _ in 1 2; do
+			run -1 ckcheck scrub -q S
+			assert_output_has 'lacks the good checksum of 1 FAILED file: p/6'
+		done
+		run -1 ckcheck update S p
+		run -1 ckcheck sum -o S p/*
+		run -2 ckcheck status --exit-code S
+		run -1 --separate-stderr ckcheck check -q S
+		assert_output_is $'FAILED\tp/6'
+		touch p/6
+		ckcheck scrub -q S
+		[ ! -e $copy ]
+	done
+}
+
+@test "ckcheck: an archive's FAILED file does not become good when its good line is gone" {
+	make_archive
+	rot p/6
+	run -1 ckcheck scrub -q S
+	sha256sum p/* >S
+	sed -i /6$/d S.state.manifest
+	run -1 ckcheck scrub -q S
+	run -1 ckcheck update S p
+	assert_output_has 'lacks the good checksum of 1 FAILED file: p/6'
+	cp old S
+	run -1 --separate-stderr ckcheck update -q S p
+	assert_output_is $'FAILED\tp/6'
+}
+
+@test "ckcheck scrub: a backup needs no good line of a FAILED file that has been replaced" {
+	make_backup
+	rm S.state.failed p/6
+	seq 10 >p/6
+	touch -d 2019-01-01 p/6
+	sha256sum p/* >S
+	ckcheck scrub -q S
+}
+
+@test "ckcheck scrub: a backup's FAILED file does not become good under another name" {
+	make_backup
+	mv p/6 p/9
+	sha256sum p/* >S
+	run -1 ckcheck scrub -q S
+	assert_output_has 'lacks the good checksum of 1 FAILED file: p/9'
+	sed s/6$/9/ old >S
+	run -1 --separate-stderr ckcheck scrub -q S
+	assert_output_is $'FAILED\tp/9'
+}
+
+@test "ckcheck scrub: a backup keeps the second failure of a file that was once replaced" {
+	make_backup
+	cp -p good/6 new
+	mv new p/6
+	ckcheck scrub -q S
+	tamper p/6
+	run -1 ckcheck scrub -q S
+	sha256sum p/* >S
+	run -1 --separate-stderr ckcheck scrub -q S
+	assert_output_is $'FAILED\tp/6'
+}
+
+@test "ckcheck scrub: a backup keeps the failure of a listed file that is away for a while" {
+	make_backup
+	sha256sum p/* >S
+	mv p/6 away
+	run -1 ckcheck scrub -q S
+	mv away p/6
+	run -1 --separate-stderr ckcheck scrub -q S
+	assert_output_is $'FAILED\tp/6'
+}
+
+@test "ckcheck scrub: a backup keeps a failure on a disk that renumbers its files" {
+	compile_preload shifted_inodes
+	make_backup
+	(($(stat -c %W p/6) != 0)) || skip 'needs birth times'
+	sha256sum p/* >S
+	LD_PRELOAD=$PWD/shifted_inodes.so run -1 --separate-stderr ckcheck scrub -q S
+	assert_output_is $'FAILED\tp/6'
+}
+
+@test "ckcheck: a backup's failure is not lost with its manifest" {
+	make_backup
+	rm S
+	run -66 ckcheck update S p
+	assert_output_has S.state.failed
+	run -1 ckcheck sum -o S p/*
+	assert_output_has 'the good checksum of 1 damaged file: p/6'
+	cp -p good/6 p
+	ckcheck sum -o S p/*
+	[ ! -e S.state.failed ]
+}
+
+@test "ckcheck update: takes over the failures of a backup, and removes STATE.failed" {
+	make_backup
+	sha256sum p/* >S
+	for _ in 1 2; do
+		run -1 --separate-stderr ckcheck update -q S p
+		assert_output_is $'FAILED\tp/6'
+		[ ! -e S.state.failed ]
+	done
 }
 
 @test "ckcheck: a damaged STATE.manifest is refused for as long as it is needed" {

@@ -423,6 +423,19 @@ open_configuration()
 	[ ! -e SUMS.state.failed ]
 }
 
+@test "formats: the line in a section for another format keeps its file FAILED" {
+	unpack_sample rc.12 ckcheck-sections
+	# The sample's state describes the file before it was unpacked, so record the failure anew.
+	mkdir sample
+	mv SUMS* sample
+	tail -n 1 sample/SUMS.state.failed >SUMS
+	run -1 ckcheck scrub -q SUMS
+	cp sample/SUMS sample/SUMS.state.failed .
+	run -1 --separate-stderr ckcheck scrub -q SUMS
+	assert_output_is $'FAILED\ttree/1'
+	cmp sample/SUMS.state.failed SUMS.state.failed
+}
+
 @test "formats: a test opens every sample" {
 	local sample name release
 
