@@ -119,6 +119,19 @@ static enum exit_code refuse_unread(struct manifest_edit *edit, const struct can
 			   "give this user access", exit_from_errno(error));
 }
 
+/*
+ * Return whether a copy was made from this very manifest, whose mtime it has kept. The state shows
+ * that the manifest is intact, so any difference is damage in the copy, which an update replaces.
+ */
+static bool is_made_from_manifest(const struct manifest_edit *edit, const struct candidate *file,
+				  const struct state_source *source)
+{
+	const struct manifest_identity *recorded = &source->header.manifest;
+
+	return edit->stray_records == 0 && recorded->checksum == edit->identity.checksum &&
+	       recorded->mtime_ns == stamp_of(&file->st).mtime_ns;
+}
+
 static enum exit_code load_if_different(struct manifest_copy *copy, struct manifest_edit *edit,
 					const struct candidate *file,
 					const struct verify_config *config,
@@ -133,6 +146,8 @@ static enum exit_code load_if_different(struct manifest_copy *copy, struct manif
 		return refuse_unread(edit, file, r);
 	if (identity.checksum == edit->identity.checksum)
 		edit->has_current_copy = file->path == edit->copy;
+	else if (is_made_from_manifest(edit, file, source))
+		return EXIT_YES;
 	else if (!load_lines(copy, edit, file, config, source))
 		return refuse_copy(edit, file->path, "is damaged",
 				   "restore either file from a backup", EXIT_MALFORMED);

@@ -812,6 +812,21 @@ flip_digit()
 	done
 }
 
+@test "ckcheck: rot in STATE.manifest does not reach an intact manifest" {
+	local damage
+
+	for damage in flip_digit 'sed -i s/6$/x/'; do
+		make_archive
+		# shellcheck disable=SC2086 # a command with arguments
+		keep_mtime S.state.manifest $damage S.state.manifest
+		ckcheck check -q S
+		ckcheck scrub -q S
+		ckcheck update -q S p
+		cmp old S
+		cmp old S.state.manifest
+	done
+}
+
 @test "ckcheck: a damaged STATE.manifest is refused for as long as it is needed" {
 	local verb
 
