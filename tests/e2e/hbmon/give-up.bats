@@ -29,8 +29,7 @@ start_process()
 	run -1 sh -c "$line"
 	assert_output_has 'giving up: process'
 	touch health
-	echo "exec python3 -m http.server -b 127.0.0.1 $port >log 2>&1 3>&- 4>&-" |
-		install /dev/stdin server
+	echo "exec python3 -m http.server -b 127.0.0.1 $port >log 2>&1 3>&- 4>&-" >server
 	sh -c "$line; status=\$?; kill \$!; exit \$status"
 }
 

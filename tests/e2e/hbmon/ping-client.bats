@@ -71,7 +71,7 @@ warns()
 	job_is '0 3 null'
 	assert_file_is out 'disk full'
 	[ ! -s err ]
-	echo 'echo fine' | install /dev/stdin backup
+	echo 'echo fine' >backup
 	run -0 sh -c "${line/run/run --send-output}"
 	assert_equal "$output" fine
 	job_is '0 0 fine'

@@ -59,7 +59,7 @@ setup()
 	dcount incr -s $'local:disk #1\xc2\xa0/s.db' n
 	for url in $'redis://:a #b\xc2\xa0@127.0.0.1:1' \
 		$'postgres://u:a #b\xc2\xa0@127.0.0.1:1/app' \
-		$'postgres://127.0.0.1:1/app?password=a #b\xc2\xa0'; do
+		$'postgres://127.0.0.1:1/app?password=a#b\xc2\xa0'; do
 		dcount --show-store -s "$url"
 	done
 }
