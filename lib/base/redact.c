@@ -192,10 +192,11 @@ bool redact_is_ambiguous(struct span text)
 /* Return the URL that starts here, up to whitespace or to the "://" of the next one in a list. */
 static struct span first_url(const char *start, const char *authority)
 {
-	const size_t size = strcspn(authority, WHITESPACE);
-	const char *next = memmem(authority, size, "://", strlen("://"));
+	const char *end = authority + strcspn(authority, ":" WHITESPACE);
 
-	return span_of(start, (size_t)((next == NULL ? authority + size : next) - start));
+	while (*end == ':' && strncmp(end, "://", strlen("://")) != 0)
+		end += 1 + strcspn(end + 1, ":" WHITESPACE);
+	return span_of(start, (size_t)(end - start));
 }
 
 /* Hide each ambiguous URL whose scheme starts with `name`, up to its last '@'. */
@@ -279,17 +280,17 @@ static bool ends_in_password(char *word)
 /* Return the end of a word in a log. A password continues up to the next '@' in its line. */
 static char *find_word_end(char *word)
 {
-	char *const end = word + strcspn(word, LOG_SEPARATORS);
-	const char separator = *end;
-	char *at;
+	for (char *part = word;;) {
+		char *const end = part + strcspn(part, LOG_SEPARATORS);
+		const char separator = *end;
 
-	*end = '\0';
-	const bool continues = ends_in_password(word);
-	*end = separator;
-	at = continues ? memchr(end, '@', strnlen(end, LOG_PASSWORD_BYTES_MAX)) : NULL;
-	if (at == NULL || memchr(end, '\n', (size_t)(at - end)) != NULL)
-		return end;
-	return at + strcspn(at, LOG_SEPARATORS);
+		*end = '\0';
+		const bool continues = ends_in_password(part);
+		*end = separator;
+		part = continues ? memchr(end, '@', strnlen(end, LOG_PASSWORD_BYTES_MAX)) : NULL;
+		if (part == NULL || memchr(end, '\n', (size_t)(part - end)) != NULL)
+			return end;
+	}
 }
 
 /* Each word is taken alone, and can only get shorter. */

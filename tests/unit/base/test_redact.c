@@ -4,6 +4,7 @@
 #include "base/redact.h"
 
 #include <stdio.h>
+#include <time.h>
 
 #include "unit/unit.h"
 
@@ -125,4 +126,39 @@ static void test_redact__no_cut_shows_a_part_of_a_password(void **state)
 			assert_null(strchr(text, '9'));
 			assert_true(span_starts(span_str(text), SPAN_LITERAL("cannot use")));
 		}
+}
+
+static void test_redact__hides_each_password_with_a_space_in_a_list_in_a_log(void **)
+{
+	struct buf log = BUF_INIT(200);
+
+	buf_add_str(&log, "amqp://u:se cret@a,amqp://u:se cret@b failed; tell me@c\n");
+	redact_log(&log);
+	assert_null(strstr(log.data, "se"));
+	assert_null(strstr(log.data, "cret"));
+	assert_non_null(strstr(log.data, "@b failed; tell me@c\n"));
+	buf_release(&log);
+}
+
+/* Return the processor time that redact_log takes for a long list of URLs. */
+static clock_t time_of_list(char separator)
+{
+	struct buf log = BUF_INIT(SIZE_MAX / 2);
+	clock_t used;
+
+	for (unsigned i = 0; i < 60000; i++)
+		buf_addf(&log, "s3://b/%u%c", i, separator);
+	used = clock();
+	redact_log(&log);
+	used = clock() - used;
+	buf_release(&log);
+	return used;
+}
+
+static void test_redact__a_list_in_a_log_takes_no_longer_without_spaces(void **)
+{
+#ifdef SANITIZED
+	skip(); /* a sanitizer's strstr measures the whole string in each call */
+#endif
+	assert_true(time_of_list(',') < 10 * time_of_list(' ') + CLOCKS_PER_SEC / 10);
 }
