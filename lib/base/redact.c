@@ -175,6 +175,16 @@ static bool is_evident_host(struct url_host host)
 	return count == 4;
 }
 
+/* Return whether an '@' in the path may end a secret that started in the authority. */
+static bool has_suspect_path(const struct url *url)
+{
+	struct url_host host;
+
+	if (span_find(url->path, '@') == url->path.len)
+		return false;
+	return url_parse_host(url->authority, &host) != NULL || !is_evident_host(host);
+}
+
 bool redact_is_ambiguous(struct span text)
 {
 	const struct url url = url_split(text);
@@ -183,7 +193,7 @@ bool redact_is_ambiguous(struct span text)
 	if (!url_scheme_is_http(url.scheme) && url.scheme != URL_REDIS && url.scheme != URL_REDISS)
 		return false;
 	if (url_parse_host(url.authority, &host) == NULL) /* the host is valid */
-		return span_find(url.path, '@') < url.path.len && !is_evident_host(host);
+		return has_suspect_path(&url);
 	/* An invalid host is suspect if an '@' occurs anywhere from it on. */
 	text = span_from(text, (size_t)(url.authority.data - text.data));
 	return span_find(text, '@') < text.len;
@@ -218,13 +228,9 @@ static void hide_false_ports(char *text)
 		char *const authority = p + strlen("://"), *const colon = find_colon(authority);
 		const struct span word = first_url(authority, authority);
 		const struct url url = url_split(word);
-		struct url_host host;
 
-		if (colon == NULL || span_find(url.path, '@') == url.path.len)
-			continue;
-		if (url_parse_host(url.authority, &host) == NULL && is_evident_host(host))
-			continue;
-		(void)hide(colon, memrchr(word.data, '@', word.len), 3);
+		if (colon != NULL && has_suspect_path(&url))
+			(void)hide(colon, memrchr(word.data, '@', word.len), 3);
 	}
 }
 

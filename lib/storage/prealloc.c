@@ -3,9 +3,7 @@
  * full.
  *
  * The spare blocks are reserved by fallocate with FALLOC_FL_KEEP_SIZE, which changes neither the
- * size nor the contents of the file. A small write may use up some spare blocks, and the next call
- * of prealloc_reserve replaces them. A large write is refused in advance if the disk lacks room for
- * it, because it would use up all spare blocks and then fail.
+ * size nor the contents of the file.
  */
 #include "storage/prealloc.h"
 
