@@ -120,16 +120,23 @@ static enum exit_code refuse_unread(struct manifest_edit *edit, const struct can
 }
 
 /*
- * Return whether a copy was made from this very manifest, whose mtime it has kept. The state shows
- * that the manifest is intact, so any difference is damage in the copy, which an update replaces.
+ * Return whether a copy was made from this very manifest, so that any difference is damage in the
+ * copy, which an update replaces. If the state has no stray record, another program can only have
+ * added lines, and that changes both the mtime and the size.
  */
 static bool is_made_from_manifest(const struct manifest_edit *edit, const struct candidate *file,
 				  const struct state_source *source)
 {
 	const struct manifest_identity *recorded = &source->header.manifest;
+	const struct stamp copy = stamp_of(&file->st);
 
-	return edit->stray_records == 0 && recorded->checksum == edit->identity.checksum &&
-	       recorded->mtime_ns == stamp_of(&file->st).mtime_ns;
+	if (edit->stray_records > 0 || recorded->checksum != edit->identity.checksum)
+		return false;
+	if (recorded->mtime_ns == copy.mtime_ns)
+		return true;
+	if ((int64_t)recorded->mtime_ns < (int64_t)copy.mtime_ns)
+		return false; /* the manifest and the state may both be old versions */
+	return recorded->size == copy.size && !source->is_damaged; /* it may have lost the strays */
 }
 
 static enum exit_code load_if_different(struct manifest_copy *copy, struct manifest_edit *edit,

@@ -827,6 +827,17 @@ flip_digit()
 	done
 }
 
+@test "ckcheck: rot in STATE.manifest does not reach a manifest that has another mtime" {
+	make_archive
+	touch S
+	ckcheck scrub -q S
+	keep_mtime S.state.manifest flip_digit S.state.manifest
+	ckcheck check -q S
+	ckcheck update -q S p
+	cmp old S
+	cmp old S.state.manifest
+}
+
 @test "ckcheck: a damaged STATE.manifest is refused for as long as it is needed" {
 	local verb
 
