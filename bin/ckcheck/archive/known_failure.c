@@ -142,7 +142,8 @@ static enum exit_code refuse(struct manifest_edit *edit, const struct failure_sa
 				edit->name, (unsigned long long)files->count,
 				num_plural(files->count), failure_sample_text(files)),
 		       "put the former line back into the manifest, or restore the file from "
-		       "another copy and touch it; to keep the file as it is, only touch it");
+		       "another copy, correct its line and touch the file; to keep the file as it "
+		       "is, only touch it");
 	return EXIT_NO;
 }
 

@@ -6,7 +6,8 @@
  *
  * The record in the state is therefore what keeps a failure, because it identifies the file. It
  * has no checksum, so the copies of the manifest supply that (manifest_merge.h). Whatever happens
- * to a copy can stop a run, but cannot end a failure.
+ * to a copy can stop a run, but cannot end a failure, as long as the manifest or the copy still
+ * names the file. A record has no name, so a file that neither lists counts as deleted.
  */
 #ifndef CKCHECK_ARCHIVE_KNOWN_FAILURE_H
 #define CKCHECK_ARCHIVE_KNOWN_FAILURE_H
