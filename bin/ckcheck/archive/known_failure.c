@@ -6,6 +6,8 @@
  */
 #include "bin/ckcheck/archive/known_failure.h"
 
+#include <string.h>
+
 #include "base/mem.h"
 #include "base/num.h"
 #include "collections/map.h"
@@ -13,6 +15,7 @@
 #include "os/log.h"
 #include "bin/ckcheck/lines/line_birth.h"
 #include "bin/ckcheck/scan/failure_sample.h"
+#include "bin/ckcheck/scan/hash_file.h"
 
 #include "base/banned.h"
 
@@ -66,6 +69,27 @@ enum known_failure_file known_failure_examine(const struct manifest_edit_line *l
 	return is_failed_file(line, &file) ? KNOWN_FAILURE_SAME : KNOWN_FAILURE_CHANGED;
 }
 
+bool known_failure_file_matches(const struct manifest_edit *lines,
+				const struct manifest_edit_line *line)
+{
+	struct subtree tree;
+	bool matches;
+
+	subtree_init(&tree, SUBTREE_NO_LINKS);
+	matches = subtree_add(&tree, ".", &subtree_named) >= 0;
+	for (; line != nullptr && matches; line = manifest_edit_next(lines, line)) {
+		struct hash_job job = { .path = mem_copy(line->name, strlen(line->name)) };
+
+		manifest_edit_prepare_job(lines, line, &job);
+		job.tree = &tree;
+		hash_one(&job, /* progress */ nullptr);
+		matches = job.verdict == HASH_DONE && hash_match_name(&job) != nullptr;
+		mem_free(job.path);
+	}
+	subtree_release(&tree);
+	return matches;
+}
+
 static void add_failure(struct failures *failures, const struct manifest_edit_line *line)
 {
 	const struct span key = span_of(&line->stamp.inode, sizeof(line->stamp.inode));
@@ -107,13 +131,6 @@ static const struct manifest_edit_line *find_lost(const struct failures *failure
 	return is_failed_file(&failures->items[*index], &file) ? &failures->items[*index] : nullptr;
 }
 
-static bool is_entry(const struct manifest_edit *lines, size_t index)
-{
-	const struct manifest_edit_line *line = &lines->items[index];
-
-	return line->name != nullptr && !line->is_symlink && line->first == index;
-}
-
 /* Add the files that the manifest lists with another checksum than their good one. */
 static void search_listed(const struct failures *failures, struct subtree_cursor *cursor,
 			  struct manifest_edit *edit, struct failure_sample *files)
@@ -122,7 +139,7 @@ static void search_listed(const struct failures *failures, struct subtree_cursor
 		struct manifest_edit_line *line = &edit->items[i];
 		const struct manifest_edit_line *failure;
 
-		if (!is_entry(edit, i) || !stamp_is_none(&line->stamp))
+		if (!manifest_edit_is_entry(edit, i) || !stamp_is_none(&line->stamp))
 			continue; /* a line with a stamp was not made from the damage */
 		failure = find_lost(failures, cursor, line->name);
 		/* A file that was renamed may be listed with its good checksum. */
@@ -170,7 +187,8 @@ enum exit_code known_failure_check(struct manifest_edit *edit, const struct mani
 	for (size_t i = 0; i < copy->count; i++) {
 		const char *name = copy->items[i].name;
 
-		if (!is_entry(copy, i) || manifest_edit_find(edit, span_str(name)) != nullptr)
+		if (!manifest_edit_is_entry(copy, i) ||
+		    manifest_edit_find(edit, span_str(name)) != nullptr)
 			continue;
 		if (!walk_excludes(limits, ".", name) &&
 		    find_lost(&failures, &cursor, name) != nullptr)

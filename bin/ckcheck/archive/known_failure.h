@@ -31,6 +31,13 @@ enum known_failure_file known_failure_examine(const struct manifest_edit_line *l
 					      const struct subtree *tree);
 
 /*
+ * Read the file of an entry in `lines`, given by its first line, and return whether it has all the
+ * entry's checksums. Like a scrub of a backup, this stays beneath the working directory.
+ */
+bool known_failure_file_matches(const struct manifest_edit *lines,
+				const struct manifest_edit_line *line);
+
+/*
  * Enforce the invariant on `edit`, into which the lines of `copy` have been merged. If either lists
  * a file whose failure has found no line, set has_lost_failure and is_merge_incomplete, and in a
  * mode that writes, log that and return EXIT_NO. Call this in the directory of the listed files.

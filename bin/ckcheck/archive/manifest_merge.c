@@ -98,14 +98,20 @@ static bool is_binding(const struct merge *m, const struct manifest_edit_line *o
 	return file == KNOWN_FAILURE_SAME;
 }
 
-/* Return whether the copy's entry replaces the loaded one. Both are given by their first lines. */
-static bool does_copy_win(const struct merge *m, const struct manifest_edit_line *old_first,
-			  const struct manifest_edit_line *loaded_first)
+/* Return whether a backup's failed file is intact again. Only a run that writes will read it. */
+static bool is_healed(const struct merge *m, const struct manifest_edit_line *old)
+{
+	return m->copy.has_only_failures && is_written(m->result) && is_usable(m, old) &&
+	       known_failure_is_lasting(line_verdict_worst(&m->copy.lines, old)) &&
+	       known_failure_file_matches(&m->copy.lines, old);
+}
+
+/* Return whether the loaded entry contradicts the copy's. Both are given by their first lines. */
+static bool is_altered(const struct merge *m, const struct manifest_edit_line *old_first,
+		       const struct manifest_edit_line *loaded_first)
 {
 	const struct manifest_edit *copy = &m->copy.lines;
 
-	if (!is_binding(m, old_first))
-		return false;
 	for (const struct manifest_edit_line *loaded = loaded_first; loaded != NULL;
 	     loaded = manifest_edit_next(&m->loaded, loaded))
 		if (find_equal(copy, old_first, loaded) == NULL)
@@ -191,6 +197,21 @@ static void keep_line(struct merge *m, const struct manifest_edit_line *loaded,
 		    uses_old_record ? old : loaded);
 }
 
+/* Choose between two entries that contradict each other, given by their first lines. */
+static void merge_altered(struct merge *m, const struct manifest_edit_line *old,
+			  const struct manifest_edit_line *loaded)
+{
+	const bool is_intact = is_healed(m, old);
+
+	/* The manifest has another algorithm. Its line keeps the failure until it is verified. */
+	if (is_intact && known_failure_file_matches(&m->loaded, loaded))
+		keep_line(m, loaded, line_verdict_worst(&m->copy.lines, old));
+	else if (is_intact || is_binding(m, old)) /* the manifest may list the damage */
+		restore_entry(m, old);
+	else
+		keep_line(m, loaded, find_equal(&m->copy.lines, old, loaded));
+}
+
 static void merge_file(struct merge *m, const struct manifest_edit_line *loaded)
 {
 	const struct span name = span_str(loaded->name);
@@ -202,8 +223,8 @@ static void merge_file(struct merge *m, const struct manifest_edit_line *loaded)
 		return; /* the copy has won at an earlier line of this file */
 	if (old == NULL && !m->copy.has_only_failures)
 		manifest_edit_append_line(m->result, loaded)->source = SOURCE_FOREIGN;
-	else if (merged == NULL && does_copy_win(m, old, first))
-		restore_entry(m, old);
+	else if (merged == NULL && old != NULL && is_altered(m, old, first))
+		merge_altered(m, old, first);
 	else
 		keep_line(m, loaded, find_equal(&m->copy.lines, old, loaded));
 }

@@ -14,8 +14,9 @@
  * records of the copy's lines in the state.
  *
  * A tree that is only scrubbed, such as a backup, follows the manifests that it receives. There,
- * the copy wins only for a file whose failure lasts (known_failure.h). That copy is STATE.failed,
- * which each scrub replaces with the result while a file has failed.
+ * the copy wins only for a file whose failure lasts (known_failure.h), or which has been restored
+ * and matches only the copy. That copy is STATE.failed, which each scrub replaces with the result
+ * while a file has failed.
  */
 #ifndef CKCHECK_ARCHIVE_MANIFEST_MERGE_H
 #define CKCHECK_ARCHIVE_MANIFEST_MERGE_H

@@ -65,13 +65,6 @@ bool judgement_doubts_line(const struct manifest_edit *lines, const struct manif
 
 /* --- Records. */
 
-static bool is_entry(const struct manifest_edit *lines, size_t index)
-{
-	const struct manifest_edit_line *line = &lines->items[index];
-
-	return line->name != nullptr && !line->is_symlink && line->first == index;
-}
-
 struct archive_record *judgement_record_of(const struct judgement *j, size_t line)
 {
 	const size_t first = j->lines->items[line].first;
@@ -157,7 +150,8 @@ void judgement_add_open_records(struct judgement *j)
 				     line->stamp.has_former_inode ||
 				     (line->marks & MARK_WAITING) != 0;
 
-		if (is_open && is_entry(j->lines, line->first) && line->state != LINE_REMOVED)
+		if (is_open && manifest_edit_is_entry(j->lines, line->first) &&
+		    line->state != LINE_REMOVED)
 			(void)judgement_add_record(j, i);
 	}
 }
@@ -168,7 +162,7 @@ void judgement_survey(struct judgement *j)
 	for (size_t i = 0; i < j->lines->loaded_count; i++) {
 		struct archive_record record;
 
-		if (!is_entry(j->lines, i) || judgement_record_of(j, i) != nullptr)
+		if (!manifest_edit_is_entry(j->lines, i) || judgement_record_of(j, i) != nullptr)
 			continue;
 		record = describe_entry(j, i);
 		find_place(j, &record);
@@ -198,8 +192,8 @@ static struct chains_cursor find_relatives(struct judgement *j, struct chains *i
 		const struct manifest_edit_line *line = &j->lines->items[index->count];
 
 		/* Of two files that arrive in one update, neither is the original. */
-		if (!is_entry(j->lines, index->count) || stamp_is_none(&line->stamp) ||
-		    (line->marks & MARK_NEW) != 0)
+		if (!manifest_edit_is_entry(j->lines, index->count) ||
+		    stamp_is_none(&line->stamp) || (line->marks & MARK_NEW) != 0)
 			chains_skip(index);
 		else if (index == &j->by_inode)
 			chains_add(index, line->stamp.inode);
@@ -410,7 +404,8 @@ void judgement_count_copies(struct judgement *j, bool is_whole_tree)
 		const struct manifest_edit_line *line = &j->lines->items[i];
 		const struct archive_record *record = judgement_record_of(j, i);
 
-		if (!is_entry(j->lines, i) || (record != nullptr && record->place == PLACE_MISSING))
+		if (!manifest_edit_is_entry(j->lines, i) ||
+		    (record != nullptr && record->place == PLACE_MISSING))
 			continue;
 		if (line->source != SOURCE_FOREIGN) /* it proves nothing, like a new file */
 			copy_evidence_count(&j->copies, line->name, marks_of(j, i));

@@ -29,7 +29,8 @@ enum file_condition line_verdict_record(struct manifest_edit *edit, struct manif
 
 /*
  * Like manifest_edit_set_verified, for a file that may have taken the name of another one. That
- * file may only have been set aside, so outside an update the line keeps its inode.
+ * file may only have been set aside, so outside an update the line keeps its inode. A disputed
+ * line keeps its failure.
  */
 void line_verdict_set_restored(struct manifest_edit *edit, struct manifest_edit_line *line,
 			       struct stamp stamp);

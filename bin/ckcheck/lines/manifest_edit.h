@@ -208,6 +208,25 @@ static inline const struct manifest_edit_line *manifest_edit_next(
 	return line->next == 0 ? NULL : &edit->items[line->next];
 }
 
+/* Return whether this is the first line of a regular file. */
+static inline bool manifest_edit_is_entry(const struct manifest_edit *edit, size_t index)
+{
+	const struct manifest_edit_line *line = &edit->items[index];
+
+	return line->name != nullptr && !line->is_symlink && line->first == index;
+}
+
+/*
+ * Return whether a scrub holds this line against a manifest that no update will correct. Its file
+ * stays failed even if it is intact, or the next scrub would follow that manifest.
+ */
+static inline bool manifest_edit_is_disputed(const struct manifest_edit *edit,
+					     const struct manifest_edit_line *line)
+{
+	return edit->mode == EDIT_STATE && edit->history.updated_s == 0 &&
+	       line->source == SOURCE_ALTERED;
+}
+
 /* Return the size, simple checksum and part count of a line. They are zero without has_extra. */
 struct manifest_edit_extra manifest_edit_extra_of(const struct manifest_edit_line *line);
 

@@ -15,6 +15,7 @@
  */
 #include "bin/ckcheck/scrub/verdicts.h"
 
+#include "base/num.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "bin/ckcheck/check/verify.h"
@@ -28,6 +29,7 @@
 #define ACCEPT_HINT \
 	"if you changed a file yourself, add --accept PATH to the usual update command once, " \
 	"or --accept-from FILE for many"
+#define KEEP_HINT "to keep it as it is, touch it and regenerate the manifest"
 
 enum {
 	DAY_S = 24 * 3600,
@@ -118,6 +120,7 @@ static bool are_most_missing(const struct scrub *s)
 struct totals {
 	struct failure_sample files[FINDING_COUNT];
 	struct failure_sample removed; /* missing files that had failed; not in `files` */
+	struct failure_sample disputed; /* intact files that the manifest contradicts */
 };
 
 static bool is_removed_failure(const struct scrub *s, size_t index)
@@ -150,6 +153,8 @@ static void count_findings(struct scrub *s, struct totals *t)
 			failure_sample_add(&t->removed, line->name);
 		else if (file->finding > FINDING_REPAIRED) /* all later findings are problems */
 			failure_sample_add(&t->files[file->finding], line->name);
+		else if (manifest_edit_is_disputed(&s->lines, line))
+			failure_sample_add(&t->disputed, line->name);
 	}
 }
 
@@ -196,8 +201,8 @@ static void hint_at_doubtful(const struct scrub *s, const char *from)
 			 "follow its hint");
 	else if (!is_restoring)
 		log_hint("to restore a file, run the scrub at once with --restore PATH%s and "
-			 "without -b%s",
-			 from, is_maintained ? "; " ACCEPT_HINT : "");
+			 "without -b; %s",
+			 from, is_maintained ? ACCEPT_HINT : KEEP_HINT);
 	else if (is_maintained)
 		log_hint(ACCEPT_HINT);
 }
@@ -220,6 +225,14 @@ static void log_failures(struct scrub *s, const struct totals *t)
 		log_hint(VERIFY_UNREADABLE_HINT);
 	if (t->removed.count > 0) { /* files that had failed, and are now missing */
 		line_verdict_log_removed(&s->lines, &t->removed);
+		s->code = exit_worse(s->code, EXIT_NO);
+	}
+	if (t->disputed.count > 0) {
+		log_error_hint(LOG_TEXT("%s lists another checksum for %llu intact file%s%s",
+					s->lines.name, (unsigned long long)t->disputed.count,
+					num_plural(t->disputed.count),
+					failure_sample_text(&t->disputed)),
+			       "correct or regenerate the manifest, and run the scrub again");
 		s->code = exit_worse(s->code, EXIT_NO);
 	}
 	if (log_finding(s, t, FINDING_CORRUPT, " (corrupt)", EXIT_NO)) {

@@ -411,7 +411,7 @@ void archive_status_collect(struct archive_status *s, const struct archive_statu
 		add_fixed_problem(s,
 				  s->lines->stray_failures > 0 ? NAGIOS_CRITICAL : NAGIOS_WARNING,
 				  "the manifest has lost or changed lines",
-				  "run the usual update command, which takes them back");
+				  "run a scrub, and follow its hint");
 	/* Files should be protected if update has used --protect, or if there are sets. */
 	expects_sets = !is_renewing && (h->redundancy > 0 || s->recovery.sets > 0);
 	check_counts(s, expects_sets);

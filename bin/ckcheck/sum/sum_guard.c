@@ -306,7 +306,7 @@ bool sum_guard_allows(const struct sum_guard *guard)
 		log_error_hint(LOG_TEXT("cannot write %s: it has lost the lines of damaged files, "
 					"and its copy cannot be used",
 					guard->manifest),
-			       "run the usual update command, and follow its hint");
+			       "run a scrub, and follow its hint");
 		return false;
 	}
 	if (guard->unmounted.count > 0) {

@@ -575,8 +575,8 @@ make_backup_as()
 		run -1 ckcheck update S p
 		assert_output_has p/6
 		cp -p good/6 p
-		ckcheck scrub -q S
 		sha256sum p/* >S
+		ckcheck scrub -q S
 		ckcheck update S p
 	done
 }
@@ -998,4 +998,32 @@ flip_digit()
 	run -74 strace -f -o /dev/null -e inject=fsync,fdatasync:error=EIO ckcheck scrub -q S
 	assert_output_has 'cannot write'
 	ckcheck scrub -q S
+}
+
+@test "ckcheck scrub: a line that was made from the damage never replaces the good one" {
+	local restore list
+
+	for list in sha256sum md5sum; do
+		for restore in 'cp -p good/6 p' 'cp good/6 p' 'mv p/6 bad; cp -p good/6 p' \
+			'run -1 ckcheck scrub --restore p/6 --from source S'; do
+			echo "$list; $restore"
+			make_backup
+			rm -rf source damaged
+			mkdir source damaged
+			cp -a good source/p
+			cp -a p damaged
+			"$list" p/* >S
+			eval "$restore"
+			for _ in 1 2; do
+				run -1 ckcheck scrub -q S
+				assert_output_has 'S lists another checksum for 1 intact file: p/6'
+			done
+			run -1 ckcheck scrub --restore p/6 --from damaged S
+			cmp good/6 p/6
+			"$list" p/* >S
+			ckcheck scrub -q S
+			ckcheck status S >/dev/null
+			[ ! -e S.state.failed ]
+		done
+	done
 }
