@@ -37,6 +37,7 @@ overwrite()
 		for name in "${@:2}"; do
 			cp --preserve=timestamps "$1" "$name"
 		done
+		touch -r "$1" "${@:2}" # on SMB, cp leaves a new mtime under the second name
 		return
 	fi
 	remount
@@ -55,11 +56,7 @@ repair_with()
 	case $1 in
 	restore) ckcheck scrub -q --restore . --from "$2" SUMS ;;
 	scrub) ckcheck scrub -q --repair --from "$2" SUMS ;;
-	update)
-		# SMB may set the mtime only at its deferred close, which would postpone the edit.
-		echo edit >>p/other && touch -d '2020-01-02 12:00' p/other &&
-			ckcheck update -q --protect 100% SUMS p
-		;;
+	update) echo edit >>p/other && ckcheck update -q --protect 100% SUMS p ;;
 	fetch) ckcheck fetch -q -j 1 --repair SUMS "$2" ;;
 	fetch-only) ckcheck fetch -q --repair --only "p/$3" SUMS "$2" ;;
 	par2) ckcheck repair -q --overwrite-newer set.par2 ;;
