@@ -69,7 +69,7 @@ enum known_failure_file known_failure_examine(const struct manifest_edit_line *l
 	return is_failed_file(line, &file) ? KNOWN_FAILURE_SAME : KNOWN_FAILURE_CHANGED;
 }
 
-bool known_failure_file_matches(const struct manifest_edit *lines,
+bool known_failure_file_matches(const struct manifest_edit *edit, const struct manifest_edit *lines,
 				const struct manifest_edit_line *line)
 {
 	struct subtree tree;
@@ -80,7 +80,7 @@ bool known_failure_file_matches(const struct manifest_edit *lines,
 	for (; line != nullptr && matches; line = manifest_edit_next(lines, line)) {
 		struct hash_job job = { .path = mem_copy(line->name, strlen(line->name)) };
 
-		manifest_edit_prepare_job(lines, line, &job);
+		manifest_edit_prepare_job(edit, line, &job);
 		job.tree = &tree;
 		hash_one(&job, /* progress */ nullptr);
 		matches = job.verdict == HASH_DONE && hash_match_name(&job) != nullptr;

@@ -32,9 +32,10 @@ enum known_failure_file known_failure_examine(const struct manifest_edit_line *l
 
 /*
  * Read the file of an entry in `lines`, given by its first line, and return whether it has all the
- * entry's checksums. Like a scrub of a backup, this stays beneath the working directory.
+ * entry's checksums. This tries the same algorithms as a scrub of `edit`, and stays beneath the
+ * working directory.
  */
-bool known_failure_file_matches(const struct manifest_edit *lines,
+bool known_failure_file_matches(const struct manifest_edit *edit, const struct manifest_edit *lines,
 				const struct manifest_edit_line *line);
 
 /*

@@ -98,12 +98,11 @@ static bool is_binding(const struct merge *m, const struct manifest_edit_line *o
 	return file == KNOWN_FAILURE_SAME;
 }
 
-/* Return whether a backup's failed file is intact again. Only a run that writes will read it. */
-static bool is_healed(const struct merge *m, const struct manifest_edit_line *old)
+/* Return whether this is a scrub of a backup, and the copy's entry has a lasting failure. */
+static bool is_scrubbed_failure(const struct merge *m, const struct manifest_edit_line *old)
 {
 	return m->copy.has_only_failures && is_written(m->result) && is_usable(m, old) &&
-	       known_failure_is_lasting(line_verdict_worst(&m->copy.lines, old)) &&
-	       known_failure_file_matches(&m->copy.lines, old);
+	       known_failure_is_lasting(line_verdict_worst(&m->copy.lines, old));
 }
 
 /* Return whether the loaded entry contradicts the copy's. Both are given by their first lines. */
@@ -197,19 +196,31 @@ static void keep_line(struct merge *m, const struct manifest_edit_line *loaded,
 		    uses_old_record ? old : loaded);
 }
 
+/* Keep a failure by this loaded entry from lasting, until its file has matched it. */
+static void mark_replaced(struct merge *m, const struct manifest_edit_line *loaded)
+{
+	for (; loaded != NULL; loaded = manifest_edit_next(&m->loaded, loaded))
+		m->loaded.items[loaded - m->loaded.items].is_replaced = true;
+}
+
 /* Choose between two entries that contradict each other, given by their first lines. */
 static void merge_altered(struct merge *m, const struct manifest_edit_line *old,
 			  const struct manifest_edit_line *loaded)
 {
-	const bool is_intact = is_healed(m, old);
+	const bool has_failed = is_scrubbed_failure(m, old);
+	const bool is_intact =
+		has_failed && known_failure_file_matches(m->result, &m->copy.lines, old);
 
 	/* The manifest has another algorithm. Its line keeps the failure until it is verified. */
-	if (is_intact && known_failure_file_matches(&m->loaded, loaded))
+	if (is_intact && known_failure_file_matches(m->result, &m->loaded, loaded)) {
 		keep_line(m, loaded, line_verdict_worst(&m->copy.lines, old));
-	else if (is_intact || is_binding(m, old)) /* the manifest may list the damage */
+	} else if (is_intact || is_binding(m, old)) { /* the manifest may list the damage */
 		restore_entry(m, old);
-	else
+	} else {
+		if (has_failed) /* the file is new, but its line may still list the damage */
+			mark_replaced(m, loaded);
 		keep_line(m, loaded, find_equal(&m->copy.lines, old, loaded));
+	}
 }
 
 static void merge_file(struct merge *m, const struct manifest_edit_line *loaded)

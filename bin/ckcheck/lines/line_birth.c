@@ -60,8 +60,13 @@ int line_birth_examine(struct manifest_edit *edit, struct subtree_cursor *cursor
 	if (r < 0)
 		return r;
 	do {
-		edit->is_cache_changed |= line_birth_observe(&edit->items[index], file);
-		index = edit->items[index].next;
+		struct manifest_edit_line *line = &edit->items[index];
+
+		edit->is_cache_changed |= line_birth_observe(line, file);
+		/* The merge has found that this is no new version, so the failure must last. */
+		if (manifest_edit_is_disputed(edit, line))
+			line->is_replaced = false;
+		index = line->next;
 	} while (index != 0);
 	return 0;
 }

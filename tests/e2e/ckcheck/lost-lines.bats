@@ -1027,3 +1027,52 @@ flip_digit()
 		done
 	done
 }
+
+@test "ckcheck scrub: a line from the damage does not outlast a file that matches neither line" {
+	local change
+
+	for change in 'echo new >p/6' 'echo new >new; mv new p/6' \
+		'head -c 9 good/6 >p/6; run -1 ckcheck scrub -q S; cp -p good/6 p'; do
+		echo "$change"
+		make_backup
+		{ sha256sum --tag p/* && md5sum --tag p/*; } >S
+		run -1 ckcheck scrub -q S
+		eval "$change"
+		for _ in 1 2; do
+			run -1 --separate-stderr ckcheck scrub -q S
+			assert_output_is $'FAILED\tp/6'
+		done
+		run -2 ckcheck status --exit-code S
+		sha256sum p/* >S
+		ckcheck scrub -q S
+	done
+}
+
+@test "ckcheck scrub: keeps the good line of a restored file that the budget leaves out" {
+	make_backup
+	tamper p/5
+	tamper p/6
+	run -1 ckcheck scrub -q S
+	sha256sum p/* >S
+	cp -p good/[56] .
+	mv 5 6 p
+	run -1 ckcheck scrub -q -b 1K S
+	run -1 ckcheck scrub -q S
+	assert_output_has 'S lists another checksum for 2 intact files'
+	sha256sum p/* >S
+	ckcheck scrub -q S
+}
+
+@test "ckcheck scrub: compares a restored file with SHA-3 lines that do not name their algorithm" {
+	local sha3='openssl dgst -sha3-256 -r' first
+
+	for first in sha256sum "$sha3"; do
+		make_backup_as "$first"
+		list_as "$sha3" >S
+		cp good/6 p
+		run -1 ckcheck scrub -q S
+		assert_output_has 'S lists another checksum for 1 intact file: p/6'
+		list_as "$sha3" >S
+		ckcheck scrub -q S
+	done
+}
