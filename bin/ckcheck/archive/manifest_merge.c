@@ -145,6 +145,7 @@ static void restore_line(struct merge *m, const struct manifest_edit_line *old)
 				    (old == m->copy.lines.items && has_bom(old));
 
 	line->source = loaded == NULL ? SOURCE_LOST : SOURCE_ALTERED;
+	line->is_disputed = loaded != NULL && m->copy.has_only_failures && edit->mode == EDIT_STATE;
 	if (!is_written(edit))
 		return;
 	edit->is_changed = true;

@@ -64,7 +64,7 @@ int line_birth_examine(struct manifest_edit *edit, struct subtree_cursor *cursor
 
 		edit->is_cache_changed |= line_birth_observe(line, file);
 		/* The merge has found that this is no new version, so the failure must last. */
-		if (manifest_edit_is_disputed(edit, line))
+		if (line->is_disputed)
 			line->is_replaced = false;
 		index = line->next;
 	} while (index != 0);

@@ -43,7 +43,7 @@ void line_verdict_set_restored(struct manifest_edit *edit, struct manifest_edit_
 		then.has_former_inode || (then.has_failed && !line->is_only_wanted);
 
 	manifest_edit_set_verified(edit, line, stamp);
-	if (manifest_edit_is_disputed(edit, line)) {
+	if (line->is_disputed) {
 		line->stamp.has_failed = true;
 		line->condition = CONDITION_DOUBTFUL;
 	}

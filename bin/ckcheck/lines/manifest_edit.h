@@ -101,6 +101,11 @@ struct manifest_edit_line {
 	bool has_lost_verification : 1; /* this run has found another birth than the verified one */
 	bool has_lost_failure : 1; /* its file failed by a line that is gone (known_failure.h) */
 	bool is_only_wanted : 1; /* it counts as failed only because this run is to restore it */
+	/*
+	 * A scrub holds this line of a failure against a backup's manifest. Its file stays failed
+	 * even if it is intact, or the next scrub would follow that manifest.
+	 */
+	bool is_disputed : 1;
 };
 
 /* The parts of an entry that only formats which cannot be updated have. */
@@ -214,17 +219,6 @@ static inline bool manifest_edit_is_entry(const struct manifest_edit *edit, size
 	const struct manifest_edit_line *line = &edit->items[index];
 
 	return line->name != nullptr && !line->is_symlink && line->first == index;
-}
-
-/*
- * Return whether a scrub holds this line against a manifest that no update will correct. Its file
- * stays failed even if it is intact, or the next scrub would follow that manifest.
- */
-static inline bool manifest_edit_is_disputed(const struct manifest_edit *edit,
-					     const struct manifest_edit_line *line)
-{
-	return edit->mode == EDIT_STATE && edit->history.updated_s == 0 &&
-	       line->source == SOURCE_ALTERED;
 }
 
 /* Return the size, simple checksum and part count of a line. They are zero without has_extra. */

@@ -153,7 +153,7 @@ static void count_findings(struct scrub *s, struct totals *t)
 			failure_sample_add(&t->removed, line->name);
 		else if (file->finding > FINDING_REPAIRED) /* all later findings are problems */
 			failure_sample_add(&t->files[file->finding], line->name);
-		else if (manifest_edit_is_disputed(&s->lines, line))
+		else if (line->is_disputed)
 			failure_sample_add(&t->disputed, line->name);
 	}
 }

@@ -1076,3 +1076,10 @@ flip_digit()
 		ckcheck scrub -q S
 	done
 }
+
+@test "ckcheck scrub: an archive that has lost its state passes after a conversion" {
+	make_archive
+	rm S.state
+	md5sum p/* >S
+	ckcheck scrub -q S
+}
