@@ -97,10 +97,14 @@ static int64_t count(void)
 }
 
 /* Assert that no other action is allowed within an hour of a call that has just succeeded. */
-static void assert_window_is_whole(void)
+static void assert_window_is_whole(const struct counter_rule *rule)
 {
+	struct counter_change change;
+
 	assert_true(rival_ms == 0 || clock_now_ms() - rival_ms >= HOUR_MS - TOLERANCE_MS);
 	late_deliver(&late);
+	if (rule->call != nullptr) /* no late request has removed the idempotency key */
+		assert_int_equal(rule_apply(late.real, "mail", rule, &change), EXIT_YES);
 	assert_int_equal(count(), 1);
 	fake_clock_advance_ms(HOUR_MS - TOLERANCE_MS - 1);
 	assert_int_equal(count(), 1);
@@ -144,7 +148,7 @@ static enum exit_code play(struct scenario wanted)
 	if (is_reset)
 		assert_int_equal(count(), 0);
 	else if (code == EXIT_YES)
-		assert_window_is_whole();
+		assert_window_is_whole(&rule);
 	else if (code != EXIT_UNKNOWN)
 		assert_repetition_counts(&rule);
 	late_deliver(&late);
