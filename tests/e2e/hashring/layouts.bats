@@ -130,7 +130,7 @@ ring_of() {
 	run -65 hashring node --ring ring add b
 	assert_output_has 'duplicate node b'
 	run -65 hashring node --ring ring weight a 3
-	assert_output_has 'repeated node a'
+	[[ $output == *$'repeated node a\nhashring: ring: not modified' ]]
 	hashring node --ring ring down a
 	ring_of nginx 'a state=down' b 'a weight=2 state=down' | cmp - ring
 	hashring node --ring ring rm a
