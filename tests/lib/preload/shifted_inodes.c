@@ -37,15 +37,15 @@ WRAP(statx, (int fd, const char *path, int flags, unsigned mask, struct statx *s
 long syscall(long number, ...)
 {
 	typeof(syscall) *next;
-	long args[6];
+	void *args[6];
 	va_list rest;
 
 	va_start(rest, number);
 	for (int i = 0; i < 6; i++)
-		args[i] = va_arg(rest, long);
+		args[i] = va_arg(rest, void *);
 	va_end(rest);
 	if (number == SYS_fstat)
-		return fstat((int)args[0], (struct stat *)args[1]);
+		return fstat((int)(long)args[0], args[1]);
 	*(void **)&next = dlsym(RTLD_NEXT, "syscall");
 	return next(number, args[0], args[1], args[2], args[3], args[4], args[5]);
 }
