@@ -137,7 +137,7 @@ static enum exit_code start_watch(struct watch_context *w, struct store *s,
 }
 
 /*
- * End a watch whose time is over, with EXIT_DEADLINE unless the condition holds after all. A watch
+ * End a watch whose time is over, with EXIT_NO unless the condition holds after all. A watch
  * is silent during an outage or a stall, so only a read shows that the counter was idle.
  */
 static enum exit_code report_timeout(struct watch_context *w, struct store *s)
@@ -147,7 +147,7 @@ static enum exit_code report_timeout(struct watch_context *w, struct store *s)
 
 	if (code != EXIT_YES)
 		return code;
-	return condition_holds(&w->config->until, w->value) ? show(w) : EXIT_DEADLINE;
+	return condition_holds(&w->config->until, w->value) ? show(w) : EXIT_NO;
 }
 
 /* Return whether a read finds another value than the watch has reported. An outage is no error. */

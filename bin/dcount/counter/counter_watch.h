@@ -30,7 +30,7 @@ struct counter_watch {
 
 /*
  * Print the current value and each later one, and return EXIT_YES once the condition holds. Return
- * EXIT_DEADLINE after wait_ms, and EXIT_IO if out fails or loses its reader. Other failures are
+ * EXIT_NO after wait_ms, and EXIT_IO if out fails or loses its reader. Other failures are
  * logged. This changes the store's wait and wake descriptor.
  */
 enum exit_code counter_watch_run(const struct counter_watch *watch, struct store *s);

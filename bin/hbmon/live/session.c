@@ -306,7 +306,7 @@ enum exit_code live_session_wait(struct live_session *s, uint64_t wait_ms)
 		return abandon(s, -EINTR, &err);
 	log_unready(names, LOG_TEXT(" after %s", num_duration_text(wait_ms, time)));
 	give_up_report_deadline(&s->give_up);
-	return EXIT_DEADLINE;
+	return EXIT_NO;
 }
 
 void live_session_release(struct live_session *s)

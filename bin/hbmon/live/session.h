@@ -53,7 +53,7 @@ enum exit_code live_session_open(struct live_session *s);
 enum exit_code live_session_round(struct live_session *s);
 
 /*
- * Repeat rounds until all names are live together. Return as above, or EXIT_DEADLINE after wait_ms
+ * Repeat rounds until all names are live together. Return as above, or EXIT_NO after wait_ms
  * unless that is 0, or a status of give_up.h.
  */
 enum exit_code live_session_wait(struct live_session *s, uint64_t wait_ms);

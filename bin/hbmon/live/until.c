@@ -72,7 +72,7 @@ static enum exit_code report_deadline(const struct until *u, bool was_terminated
 	if (u->failed_code != 0)
 		log_latest_failure(u, was_terminated ? "the previous check failed" : context);
 	give_up_report_deadline(&u->give_up);
-	return EXIT_DEADLINE;
+	return EXIT_NO;
 }
 
 static enum exit_code report_hopeless(const struct until *u)

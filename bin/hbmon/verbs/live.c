@@ -89,7 +89,7 @@ static const char *validate_timeout(const char *text)
 static const struct opt wait_options[] = {
 	SOURCE_OPTIONS,
 	OPT_SECONDS("wait", 'w', live_config, wait_ms, "TIME", 1, 365 * (uint64_t)PROBE_DAY_MS,
-		    "give up after this time, with status 124 (default: 1m)"),
+		    "give up after this time, with status 1 (default: 1m)"),
 	OPT_SECONDS("timeout", 't', live_config, wait_ms, "TIME", 0, 365 * (uint64_t)PROBE_DAY_MS,
 		    "like --wait, but 0 waits forever, and a number above 3600 needs a unit",
 		    .validate = validate_timeout, .conflicts = "wait"),

@@ -17,7 +17,7 @@ static struct until_options until_config = { .wait_ms = 60000, .interval_ms = 10
 
 static const struct opt options[] = {
 	OPT_SECONDS("wait", 'w', until_options, wait_ms, "TIME", 1, 365 * (uint64_t)DAY_MS,
-		    "give up after this time, with status 124 (default: 1m)"),
+		    "give up after this time, with status 1 (default: 1m)"),
 	OPT_SECONDS("interval", 0, until_options, interval_ms, "TIME", 10, DAY_MS,
 		    "pause after a failed check (default: 1s)"),
 	GIVE_UP_OPTIONS(until_options),

@@ -149,7 +149,7 @@ static enum exit_code wait_for_decision(const struct write_once *once, struct st
 	if (result == STORE_REFUSED)
 		code = EXIT_UNAVAILABLE;
 	if (code == EXIT_YES && events.count == 0)
-		code = reads_again ? EXIT_RETRY : EXIT_DEADLINE;
+		code = reads_again ? EXIT_RETRY : EXIT_NO;
 	else if (code == EXIT_YES)
 		once->on_decided(once->arg, &events.items[0].item);
 	store_watch_free(w);

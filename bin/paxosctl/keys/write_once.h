@@ -25,7 +25,7 @@ struct write_once {
 enum exit_code write_once_propose(const struct write_once *once, struct store *s, struct span key,
 				  struct span value);
 
-/* Read the decision. If there is none, return EXIT_NO, or EXIT_DEADLINE after wait_ms. */
+/* Read the decision. Return EXIT_NO if there is still none after wait_ms. */
 enum exit_code write_once_read(const struct write_once *once, struct store *s, struct span key);
 
 #endif

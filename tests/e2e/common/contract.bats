@@ -26,7 +26,7 @@ unmonitored  .      127    .       .       .        .                .        . 
 send         .      127    .       .       .        .                .        .       .
 wait         .      127    .       .       .        .                .        .       .
 CHECK        sh     64     none    hidden  aborts   left,left        0        1       124
-until        bash   .      silent  stdout  .        left,ended       .        again   .
+until        bash   .      silent  stdout  .        left,ended       .        again   1
 probe        .      .      .       .       .        .                .        .       fails
 ask          .      .      .       stderr  .        left,awaited     74       120     120
 validator    .      1      .       .       .        .                .        .       .

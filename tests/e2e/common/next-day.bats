@@ -30,7 +30,7 @@ holds_back_in_every_run()
 
 	for name in monday tuesday; do
 		for host in a a a b; do
-			run -124 arrive "$host" "$name" 50ms
+			run -1 arrive "$host" "$name" 50ms
 		done
 		arrive c "$name" 1m
 		arrive a "$name" 1m

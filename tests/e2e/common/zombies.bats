@@ -112,7 +112,7 @@ leaves_nothing()
 	leaves_nothing <<-'END'
 		hbmon wait --probe 'exec:test -e {}' script
 		hbmon until -- true
-		exits 124 hbmon until -w 0.1 --interval 0.01 -- false
+		exits 1 hbmon until -w 0.1 --interval 0.01 -- false
 		hbmon live --probe 'exec:test -e {}' script
 		exits 1 hbmon live --probe 'exec:test -e {}' --retries 0 script -- false
 		hbmon probe --once exec:true
@@ -122,8 +122,8 @@ leaves_nothing()
 @test "zombies: a probe that is terminated leaves none of its shell's children" {
 	leaves_nothing <<-'END'
 		hung='exec:tail -f /dev/null | cat; :'
-		exits 124 hbmon wait -w 200ms --check-timeout 1h --probe "$hung {}" a
-		exits 124 hbmon wait -w 300ms --check-timeout 50ms --interval 50ms \
+		exits 1 hbmon wait -w 200ms --check-timeout 1h --probe "$hung {}" a
+		exits 1 hbmon wait -w 300ms --check-timeout 50ms --interval 50ms \
 			--probe "$hung {}" a
 		hbmon probe --once --timeout 100ms "$hung" || code=$?
 		[[ $code == [23] ]] # 3 if hbmon itself was stalled

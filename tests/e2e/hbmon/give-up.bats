@@ -136,7 +136,7 @@ start_process()
 	for verb in "wait --control absent app" "until -c false"; do
 		read -ra words <<<"$verb"
 		rm -f started
-		run -124 hold_clock_until started hbmon "${words[@]}" -w 1s --unless "$hang"
+		run -1 hold_clock_until started hbmon "${words[@]}" -w 1s --unless "$hang"
 		assert_output_has 'the command of --unless was still running'
 		run ! kill -0 "$(<pid)"
 		rm started

@@ -222,8 +222,8 @@ assert_hands_over()
 		: >mon1/runs
 		start_controller mon1
 		wait_until 90 test -s mon1/runs
-		assert_equal "$(cat mon1/runs)" 124
-		assert_job_status "$!" 124
+		assert_equal "$(cat mon1/runs)" 1
+		assert_job_status "$!" 1
 	done
 	assert_equal "$(xargs <actions)" 'fence primary start standby'
 }

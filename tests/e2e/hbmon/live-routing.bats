@@ -113,7 +113,7 @@ assert_no_verdict()
 	assert_status 69
 	assert_output_is ''
 	run_tool on lb hbmon wait --listen 127.0.0.1:7788 --wait 500ms "$WEB3"
-	assert_status 124
+	assert_status 1
 	: >lb/runs
 	start_controller --timeout 500ms
 	assert_job_status "$controller" 69
@@ -214,7 +214,7 @@ assert_survives_loss()
 	# Only the master process finds that it cannot listen, so `nginx -s reload` exits 0.
 	sed -i 's/listen 80;/& listen 192.0.2.1:81;/' lb/nginx.conf
 	touch web3/broken
-	await_run lb 124 "$WEB1" "$WEB2"
+	await_run lb 1 "$WEB1" "$WEB2"
 	run ! grep -xF "0 $WEB1 $WEB2" lb/runs
 	sed -i 's/listen 192.0.2.1:81;//' lb/nginx.conf
 	assert_routes_to web1 web2

@@ -96,8 +96,9 @@ assert_serves_after()
 	sed -i 's/--wait 1m/--wait 500ms/' web/revive
 	touch web/{broken,incurable}
 	start_controller
-	wait_until 90 grep -qx 1 web/runs
-	assert_equal "$(uniq web/runs | xargs)" '124 1'
+	wait_until 90 awk 'END { exit NR < 4 }' web/runs
+	has_restarts 3
+	assert_equal "$(uniq web/runs | xargs)" 1
 	run ! answers client web
 }
 

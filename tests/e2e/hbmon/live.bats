@@ -89,7 +89,7 @@ has_exited()
 
 @test "hbmon wait: -t and --timeout limit the whole wait, and refuse likely milliseconds" {
 	for option in -t --timeout; do
-		run -124 hbmon wait "$option" 0.05 --check-timeout 1h --probe exec:false a
+		run -1 hbmon wait "$option" 0.05 --check-timeout 1h --probe exec:false a
 		assert_output_has 'after 50ms'
 		for time in 3600 2h 30000ms; do
 			hbmon wait "${WAIT[@]}" "$option" "$time" --probe exec:true a
@@ -113,12 +113,12 @@ has_exited()
 }
 
 @test "hbmon wait: HOST:PORT is a TCP port, unless an option selects a monitor" {
-	run -124 hbmon wait -w 50ms "$monitor" -- touch ran
+	run -1 hbmon wait -w 50ms "$monitor" -- touch ran
 	assert_output_has "tcp://$monitor is not live"
 	watch --detect 5m
 	hbmon wait "${WAIT[@]}" "$monitor" "tcp://$monitor"
 	hbmon wait "${WAIT[@]}" - <<<"$monitor"
-	run -124 hbmon wait -w 50ms -l "$monitor" "$monitor"
+	run -1 hbmon wait -w 50ms -l "$monitor" "$monitor"
 	run -64 hbmon wait "$monitor" touch ran
 	assert_output_has 'put -- before a command'
 	run -64 hbmon wait web "$monitor"
@@ -130,14 +130,14 @@ has_exited()
 	for name in :5432 : db: db:0 db:99999 db:80/health '[::1]:' '[::1]:99999'; do
 		run -64 hbmon wait -w 50ms "$name"
 		assert_output_has 'not a valid HOST:PORT'
-		run -124 hbmon wait -w 10ms -l "$monitor" "$name"
+		run -1 hbmon wait -w 10ms -l "$monitor" "$name"
 	done
 	run -64 hbmon wait -w 50ms db:5432 :6379
 	assert_output_has 'not a valid HOST:PORT'
 	run -65 hbmon wait -w 50ms - <<<db:
 	run -64 hbmon wait -w 50ms ''
 	run -64 hbmon wait -w 50ms 'db 5432'
-	run -124 hbmon wait -w 10ms db:primary job:2nd web:eu:1 team/web:1 fe80::1 '[::1]'
+	run -1 hbmon wait -w 10ms db:primary job:2nd web:eu:1 team/web:1 fe80::1 '[::1]'
 }
 
 @test "hbmon wait: refuses a HOST:PORT that the default monitor knows as a name" {
@@ -252,9 +252,9 @@ has_exited()
 
 @test "hbmon wait: names that are never live together reach the deadline" {
 	touch a
-	run -124 hbmon wait "${WAIT[@]}" -w 300ms --probe 'exec:rm {} || ! touch {}' a b
+	run -1 hbmon wait "${WAIT[@]}" -w 300ms --probe 'exec:rm {} || ! touch {}' a b
 	assert_output_has 'is not live after 300ms'
-	run -124 hbmon wait --check-timeout 1h -w 100ms --probe 'exec:tail -f /dev/null' a
+	run -1 hbmon wait --check-timeout 1h -w 100ms --probe 'exec:tail -f /dev/null' a
 }
 
 # bats test_tags=slow,ci
@@ -405,7 +405,7 @@ has_exited()
 
 # bats test_tags=slow,ci
 @test "hbmon wait: a deadline during a round does not blame the live names" {
-	run -124 hbmon wait "${WAIT[@]}" -w 10s \
+	run -1 hbmon wait "${WAIT[@]}" -w 10s \
 		--probe 'exec:mkdir {} || tail -f /dev/null; test {} = a' a b
 	assert_output_has 'b is not live'
 	[[ $output != *'a is not live'* ]]

@@ -98,7 +98,7 @@ job()
 		'! $MISSING' '! "$SUDO"'; do
 		run -2 hbmon probe --once -t 60 "exec:$text"
 		assert_output_has 127
-		run -124 hbmon until -w 100ms -c "$text"
+		run -1 hbmon until -w 100ms -c "$text"
 	done
 	for text in '! false' '! /bin/false' '! cd /nowhere' '! [ -e x ]' '! { false; }' \
 		'! A=1 false' '! if true; then false; fi' '! false && [ $# = 0 ]' \

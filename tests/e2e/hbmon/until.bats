@@ -35,11 +35,11 @@ is_gone()
 
 @test "hbmon until: -c runs bash, without the caller's shell options" {
 	"${UNTIL[@]}" -c '[[ -e . ]] &>/dev/null'
-	run -124 hbmon until -w 0.01 -c 'false &>/dev/null'
-	run -124 env PATH=/absent "$(command -v hbmon)" until -w 0.01 -c '! [[ -e . ]]'
+	run -1 hbmon until -w 0.01 -c 'false &>/dev/null'
+	run -1 env PATH=/absent "$(command -v hbmon)" until -w 0.01 -c '! [[ -e . ]]'
 	echo 'exit 0' >startup
 	for setting in SHELLOPTS=pipefail BASHOPTS=nullglob BASH_ENV=./startup; do
-		run -124 env "$setting" hbmon until -w 0.01 -c '! false | true || ls absent*'
+		run -1 env "$setting" hbmon until -w 0.01 -c '! false | true || ls absent*'
 		env "$setting" "${UNTIL[@]}" -- env | grep -x "$setting"
 	done
 }
@@ -47,12 +47,12 @@ is_gone()
 @test "hbmon until: a check finds no false end of input" {
 	hbmon until -w 0.01 -- cat </proc/version 2>proc.err &
 	echo 'touch ran' | {
-		run -124 hbmon until -w 0.01 -- sh
+		run -1 hbmon until -w 0.01 -- sh
 		assert_output_has 'PRODUCER | CHECK'
 		cat >rest
 	}
 	wait $! || echo $? >proc.status
-	assert_file_is proc.status 124
+	assert_file_is proc.status 1
 	assert_file_is rest 'touch ran'
 	[ ! -e ran ]
 }
@@ -158,13 +158,13 @@ is_gone()
 }
 
 @test "hbmon until: -c fails for an unset variable, but not for the start of a pipeline" {
-	run -124 hbmon until -w 0.01 -c 'test -f $not_exported'
+	run -1 hbmon until -w 0.01 -c 'test -f $not_exported'
 	"${UNTIL[@]}" -c 'false | true'
 }
 
 # bats test_tags=slow
 @test "hbmon until: a log gets one notice and the deadline, without arguments or output" {
-	run -124 --separate-stderr hbmon until -w 15 -- sh -c 'echo secret; seq 6 >&2; exit 3'
+	run -1 --separate-stderr hbmon until -w 15 -- sh -c 'echo secret; seq 6 >&2; exit 3'
 	[ -z "$output" ]
 	# shellcheck disable=SC2154 # set by run
 	echo "$stderr" >err
@@ -184,11 +184,11 @@ is_gone()
 }
 
 @test "hbmon until: the deadline shortens the pause" {
-	run -124 hbmon until -w 0.1 --interval 1h -- false
+	run -1 hbmon until -w 0.1 --interval 1h -- false
 }
 
 @test "hbmon until: a check that exits with 0 when it is terminated has failed" {
-	run -124 --separate-stderr hbmon until -w 0.01 \
+	run -1 --separate-stderr hbmon until -w 0.01 \
 		-c 'trap "echo late; exit 0" TERM; tail -f /dev/null & wait'
 	[ -z "$output" ]
 	assert_stderr_has 'the last check was terminated'
@@ -222,7 +222,7 @@ is_gone()
 }
 
 @test "hbmon wait: becomes the command, only after success" {
-	run -124 "${WAIT[@]}" -w 0.05 missing -- touch ran
+	run -1 "${WAIT[@]}" -w 0.05 missing -- touch ran
 	run -64 hbmon wait -- touch ran
 	assert_output_has 'hbmon until'
 	run -64 "${WAIT[@]}" . -- ''

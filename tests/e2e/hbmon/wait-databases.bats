@@ -96,7 +96,7 @@ probe()
 	DATABASE_URL="postgres:///postgres?host=$db_dir&port=5439" run -0 sh -c "$line"
 	crash_and_hold my
 	export DATABASE_URL=mysql://app:s3cret@127.0.0.1:$port/shop
-	run -124 sh -c "${line/wait/wait -w 1s}"
+	run -1 sh -c "${line/wait/wait -w 1s}"
 	sh -c "$line" >out 3>&- 4>&- &
 	waiter=$!
 	resume my

@@ -154,12 +154,12 @@ retries_only_outage()
 	sh -exc "$(row 'a server with a self-signed' | sed "s/app:8443/localhost:$port/")"
 
 	command=$(row 'a file' | sed 's|/run/|./|')
-	run -124 sh -c "${command/until/until --wait 1s}"
+	run -1 sh -c "${command/until/until --wait 1s}"
 	touch app.pid
 	sh -c "$command"
 
 	command=$(row 'a port' | sed "s/8080/$port/")
-	run -124 sh -c "${command/until/until --wait 1s}"
+	run -1 sh -c "${command/until/until --wait 1s}"
 	kill "$server"
 	sh -c "$command"
 }

@@ -106,7 +106,7 @@ listen()
 	assert_output_has "postgres://127.0.0.1:$port/shop: the reply is not that of PostgreSQL"
 	assert_equal "$(tail -c +9 received | tr '\0' ' ')" \
 		'user an@na database shop application_name hbmon  '
-	run -124 hbmon wait -w 100ms "$url"
+	run -1 hbmon wait -w 100ms "$url"
 	[[ $output != *s3cret* ]]
 	for url in localhost:1/s3cret@localhost app:a@s3cret@localhost app:s3cret@/app \
 		app:s3cret@localhost,localhost:x 'app:s3cret@localhost,localhost?port=1,2,3'; do
@@ -177,7 +177,7 @@ listen()
 	kill -KILL "${pids[1]}"
 	wait_until 60 has app down refused
 	[ -S 'my app' ]
-	run -124 hbmon wait -w 100ms unix:web.sock
+	run -1 hbmon wait -w 100ms unix:web.sock
 	run -64 hbmon wait unix:
 	run -64 hbmon wait "unix:$(printf %0200d 0)"
 }

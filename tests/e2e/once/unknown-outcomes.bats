@@ -42,18 +42,26 @@ load ../../lib/runbook
 	assert_output_has 'terminated at its time limit'
 }
 
-@test "status 124: a wait that runs out, or work that may be retried, is an ordinary failure" {
-	run -124 once r -- hbmon until --wait 10ms -- false
-	run_is failed
-	run -124 once r -- "$(command -v hbmon)" wait --wait 10ms --probe 'exec:test -e {}' missing
-	run_is failed
-	run -1 once r -c 'hbmon until --wait 10ms -- false || exit 1'
-	run_is failed
+@test "status 124: work that may be retried is an ordinary failure" {
 	run -124 once --retry-on 124 r -- timeout 60 sh -c 'exit 124'
 	run_is failed
 	run -124 once --retries 1 --retry-delay 0 r -- timeout 60 sh -c 'act a; exit 124' </dev/null
 	run_is failed
 	effects_are a a
+}
+
+@test "a wait that gives up exits with 1, and blocks neither a script's key nor its step" {
+	local wait
+
+	for wait in 'hbmon until -w 10ms -- false' 'hbmon wait -w 10ms --probe exec:false db' \
+		'dcount watch -w 10ms --until "ge 1" ready' 'paxosctl decide -w 10ms color'; do
+		run -1 once r -c "$wait; act deploy"
+		run_is failed
+		run -1 once r -- once step a -c "$wait; act deploy"
+		steps_are a:failed
+		once forget r
+	done
+	effects_are
 }
 
 @test "status 124: a timeout is no answer for --may-fail, but a wait that runs out is" {

@@ -119,7 +119,7 @@ failing()
 	local created="{\"result\":{$HEADER,\"created\":true}}"
 	local compacted="{\"result\":{$HEADER,\"canceled\":true,\"compact_revision\":\"5\"}}"
 
-	run -124 paxosctl decide --wait 50ms color
+	run -1 paxosctl decide --wait 50ms color
 	respond "$EMPTY" "200 $compacted"$'\n'
 	run -69 paxosctl decide --wait 1m color
 	assert_output_has 'no longer available'

@@ -89,7 +89,7 @@ decisions()
 	assert_status 1
 	assert_output_is ''
 	ctl decide -w 50ms "$k"
-	assert_status 124
+	assert_status 1
 	paxosctl decide -w 1m "$k" >waited &
 	waiter=$!
 	ctl decide "$k" first

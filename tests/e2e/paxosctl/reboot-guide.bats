@@ -40,7 +40,8 @@ after_boot()
 	assert_equal "$(wc -l <rebooted)" 1
 	holder=$(cat rebooted)
 	run -1 after_boot other "$HOLDFAST_STORE/health" 60s
-	run -124 after_boot "$holder" "http://127.0.0.1:$(free_port)/health" 200ms
+	run -1 after_boot "$holder" "http://127.0.0.1:$(free_port)/health" 200ms
+	assert_output_has 'is not live'
 	HOST=other run -1 sh before-boot
 	assert_file_is rebooted "$holder"
 	run -0 after_boot "$holder" "$HOLDFAST_STORE/health" 60s

@@ -99,7 +99,7 @@ class Case:
 
     def choose_end(self, rng, index):
         if self.hangs:
-            return "hang", 124
+            return "hang", 124 if self.is_try else 1
         if rng.random() < 0.1:
             return "signal", 128 + rng.choice(SIGNALS)
         if rng.random() < 0.2 or (not self.is_try and index == self.retries):
