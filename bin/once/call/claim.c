@@ -7,7 +7,7 @@
 #include "base/num.h"
 #include "client/store_ttl.h"
 #include "os/log.h"
-#include "bin/once/variables/credentials.h"
+#include "process/relay/credentials.h"
 
 #include "base/banned.h"
 

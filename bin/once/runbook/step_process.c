@@ -16,9 +16,9 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "process/relay/credentials.h"
 #include "process/shell.h"
 #include "bin/once/record/format.h"
-#include "bin/once/variables/credentials.h"
 #include "bin/once/variables/variables.h"
 
 #include "base/banned.h"

@@ -26,7 +26,7 @@
 #include "codec/hash/xxh.h"
 #include "codec/wire_buf.h"
 #include "os/fd.h"
-#include "bin/once/variables/credentials.h"
+#include "process/relay/credentials.h"
 #include "bin/once/variables/variables.h"
 
 #include "base/banned.h"

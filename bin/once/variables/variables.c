@@ -11,7 +11,7 @@
 
 #include "base/array.h"
 #include "collections/map.h"
-#include "bin/once/variables/credentials.h"
+#include "process/relay/credentials.h"
 
 #include "base/banned.h"
 

@@ -4,7 +4,7 @@
  * Masked standard output cannot be replayed as data, so a value is masked only if it is unlikely to
  * occur in ordinary output. The password "postgres" and the path in TOKEN_FILE are left alone.
  */
-#include "bin/once/variables/credentials.h"
+#include "process/relay/credentials.h"
 
 #include <ctype.h>
 #include <stdio.h>

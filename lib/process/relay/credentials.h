@@ -2,8 +2,8 @@
  * Recognizes the environment variables that hold credentials, and removes their values from the
  * output that `once` stores. A command prints such a value by accident, as under `set -x`.
  */
-#ifndef ONCE_VARIABLES_CREDENTIALS_H
-#define ONCE_VARIABLES_CREDENTIALS_H
+#ifndef PROCESS_RELAY_CREDENTIALS_H
+#define PROCESS_RELAY_CREDENTIALS_H
 
 #include "process/relay/output_relay.h"
 
