@@ -198,6 +198,7 @@ complete -c once -n '__once_types mark -ge 0' -l tls-crl -r -F -d 'certificate r
 complete -c once -n '__once_types mark -ge 0' -l help -d 'show this help'
 complete -c once -n '__once_types mark -ge 0' -l version -d 'show the version'
 complete -c once -n '__once_types forget -eq 0 "*" --if-process --store -s --store-timeout --tls-ca --tls-cert --tls-key --tls-crl' -a '(once list -t 1 2>/dev/null | cut -f 1)'
+complete -c once -n '__once_types forget -ge 0' -l onward -d 'also forget all done steps after STEP (default: only manual ones)'
 complete -c once -n '__once_types forget -ge 0' -l if-process -x -d 'forget the key only if this process made its latest run'
 complete -c once -n '__once_types forget -ge 0' -l unfinished -d 'forget even an unfinished runbook that has done steps'
 complete -c once -n '__once_types forget -ge 0' -s s -l store -x -d 'postgres://..., redis://..., http[s]://HOST:2379,... or local:PATH (default: HOLDFAST_STORE or holdfast.conf)'

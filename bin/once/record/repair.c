@@ -73,7 +73,7 @@ enum exit_code run_repair_forget(struct once_run *run, uint32_t step)
 	const struct span nothing = { 0 };
 	struct step_change change = { .value = &nothing, .condition = STEP_IF_SAME_BOTH };
 	enum exit_code code = EXIT_YES;
-	bool is_ours = false;
+	bool is_ours = false, is_enclosing;
 	uint32_t next;
 
 	/*
@@ -96,8 +96,10 @@ enum exit_code run_repair_forget(struct once_run *run, uint32_t step)
 		if (next == RUNBOOK_SCRIPT)
 			continue; /* the run's own record was written above */
 		run->steps[next]->details.has_value = false;
-		/* Delete the logs of the step and its inner steps, but not of outer steps. */
-		change.log = runbook_is_within(&run->rules, next, step) ? &nothing : NULL;
+		/* The steps that only enclose a forgotten one keep their logs. */
+		is_enclosing = (next != step && runbook_is_within(&run->rules, step, next)) ||
+			       once_run_record(run, next)->state != STEP_PENDING;
+		change.log = is_enclosing ? NULL : &nothing;
 		code = write_step(run, next, change);
 	}
 	if (code != EXIT_UNAVAILABLE)

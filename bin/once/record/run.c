@@ -104,11 +104,17 @@ uint32_t once_run_add(struct once_run *run, struct span path)
 			   is_exempt(run, run->steps[step]->path, SPAN_LITERAL("")));
 }
 
-static int by_position(const void *a, const void *b, void *run)
+/* Order steps as in the script, with each outer step directly before its inner steps. */
+static int by_position(const void *a, const void *b, void *arg)
 {
-	uint64_t p = once_run_record(run, *(const uint32_t *)a)->position;
-	uint64_t q = once_run_record(run, *(const uint32_t *)b)->position;
+	const struct once_run *run = arg;
+	const uint32_t i = *(const uint32_t *)a, j = *(const uint32_t *)b;
+	uint64_t p = i, q = j; /* an outer step has a lower number than its inner steps */
 
+	if (!runbook_is_within(&run->rules, i, j) && !runbook_is_within(&run->rules, j, i)) {
+		p = once_run_record(run, runbook_branch(&run->rules, i, j))->position;
+		q = once_run_record(run, runbook_branch(&run->rules, j, i))->position;
+	}
 	return (p > q) - (p < q);
 }
 

@@ -76,7 +76,7 @@ static inline const struct step_record *once_run_record(const struct once_run *r
 const struct step_variable *once_run_find_variable(const struct once_run *run, uint32_t step,
 						   struct span name);
 
-/* Return the recorded steps in the order of their positions, followed by RUNBOOK_SCRIPT. */
+/* Return the recorded steps in the order of the script, followed by RUNBOOK_SCRIPT. */
 const uint32_t *once_run_in_order(struct once_run *run);
 
 /* Return whether --diverge exempts a variable. PWD also stands for the directory. */

@@ -150,10 +150,11 @@ static enum store_result restore(struct once_run *run, struct span path, const s
 	}
 	step = once_run_add(run, path);
 	result = decode(run, run->steps[step], item, &record);
-	if (result == STORE_DONE)
-		runbook_restore(&run->rules, step, &record,
-				is_call_alive(run, &run->steps[step]->details));
-	return result;
+	if (result != STORE_DONE)
+		return result;
+	runbook_restore(&run->rules, step, &record, is_call_alive(run, &run->steps[step]->details));
+	run->rules.steps[step].is_manual = run->steps[step]->details.program[0] == '\0';
+	return STORE_DONE;
 }
 
 /* The keys arrive in order, so the header comes first, and a step before those inside it. */

@@ -319,14 +319,18 @@ static uint64_t store(struct step_connection *c)
 		enum write_outcome outcome;
 		enum store_result result;
 
-		assert(step == c->step);
 		/* The second Ctrl-C ends the wait. */
 		if (script_has_outage(c->script) && c->script->ctrl_c_count > 1) {
 			c->script->has_given_up = true;
 			return lose_writes(c, EXIT_UNAVAILABLE,
 					   "the wait for the store was interrupted");
 		}
-		result = write_step(c, &outcome);
+		if (step == c->step)
+			result = write_step(c, &outcome);
+		else /* only its position has changed, because c->step is inserted before it */
+			result = run_store_write(
+				run, step, (struct step_change){ .condition = STEP_IF_SAME_BOTH },
+				&outcome);
 		/* The step's own command may have stopped the store, so hint at that. */
 		if (c->has_ended && (result == STORE_UNAVAILABLE || result == STORE_UNKNOWN))
 			(void)err_hint(&run->record.why, 0,

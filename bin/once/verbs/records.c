@@ -27,6 +27,7 @@ struct records_config {
 	struct once_options common;
 	int is_plugin; /* status: report as a Nagios plugin */
 	const char *where; /* forget: HOST:PID of the only run that may be forgotten; NULL: any */
+	int is_onward; /* forget: also all done steps after STEP */
 	int takes_unfinished; /* forget: also an unfinished runbook with done steps */
 	struct gc_policy gc;
 };
@@ -427,7 +428,8 @@ static enum exit_code forget(const struct records_config *c, struct once_run *ru
 		return EXIT_RETRY;
 	}
 	if (step != RUNBOOK_SCRIPT)
-		return repair_forget(run, step);
+		return repair_forget(run, step,
+				     c->is_onward ? RUNBOOK_ALL_LATER : RUNBOOK_LATER_MANUAL);
 	code = c->takes_unfinished ? EXIT_YES : check_no_progress(run);
 	if (code == EXIT_YES)
 		code = gc_delete_run(run, &is_ours);
@@ -435,9 +437,33 @@ static enum exit_code forget(const struct records_config *c, struct once_run *ru
 	return code == EXIT_YES ? run_store_report_change(run, STORE_DONE, &is_ours) : code;
 }
 
+/* Like once_find, but if KEY names a batch, say how to start the batch over. */
+static enum exit_code find_forgotten(struct once_run *run, bool wants_output)
+{
+	const char *slash = span_ends(span_str(run->key), SPAN_LITERAL("/")) ? "" : "/";
+	const enum exit_code code = run_store_read(run, wants_output);
+
+	if (code != EXIT_YES || run->record.state != REQUEST_NONE)
+		return code;
+	if (!once_is_batch(run->store, arena_join(&run->texts, run->key, slash, "")))
+		return once_find(run, wants_output);
+	return once_report_missing(
+		run, LOG_TEXT("this is a batch, in which each item has its own key; only if all "
+			      "items may run again, including done and crashed ones, run: %s%s "
+			      "--older 0 --crashed",
+			      hint_for_verb(run, "gc", RUNBOOK_SCRIPT), slash));
+}
+
 static enum exit_code run_forget(const void *given, struct opt_operands operands, struct out *out)
 {
-	return with_record(given, operands, (struct record_verb){ once_find, forget }, out);
+	const struct records_config *c = given;
+
+	if (c->is_onward && operands.count < 2) {
+		log_error_hint("--onward needs a STEP",
+			       "name the first step to repeat; once steps KEY lists the steps");
+		return EXIT_USAGE;
+	}
+	return with_record(c, operands, (struct record_verb){ find_forgotten, forget }, out);
 }
 
 static void print_deleted(void *out, struct once_run *run)
@@ -497,6 +523,8 @@ static const struct opt show_options[] = {
 };
 
 static const struct opt forget_options[] = {
+	OPT_FLAG("onward", 0, records_config, is_onward,
+		 "also forget all done steps after STEP (default: only manual ones)"),
 	OPT_TEXT("if-process", 0, records_config, where, "HOST:PID",
 		 "forget the key only if this process made its latest run"),
 	OPT_FLAG("unfinished", 0, records_config, takes_unfinished,

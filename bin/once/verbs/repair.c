@@ -161,19 +161,30 @@ static enum exit_code run_mark(const void *given, struct opt_operands operands, 
 
 /* --- Repeating a step. */
 
-/* After a step is forgotten, warn that the later steps stay done, and name the first of them. */
-static void warn_of_later_steps(struct once_run *run, uint32_t step)
+/* Return the done steps after a step, in a list that ends with RUNBOOK_SCRIPT. */
+static const uint32_t *done_after(struct once_run *run, uint32_t step)
 {
-	for (const uint32_t *later = once_run_in_order(run); *later != RUNBOOK_SCRIPT; later++) {
-		if (!runbook_is_done(&run->rules, *later) ||
-		    once_run_record(run, *later)->position < once_run_record(run, step)->position)
-			continue;
-		log_warning_hint(
-			LOG_TEXT("%s: the steps after %s stay done, including any approval",
-				 run->key, run->steps[step]->path),
-			"repeat those that depend on it, as in: %s", hint_for_forget(run, *later));
-		return;
-	}
+	uint32_t *list = arena_alloc(&run->texts, run->rules.count, sizeof(list[0]));
+	size_t count = 0;
+
+	for (const uint32_t *i = once_run_in_order(run); *i != RUNBOOK_SCRIPT; i++)
+		if (runbook_is_done(&run->rules, *i) && runbook_is_later(&run->rules, *i, step))
+			list[count++] = *i;
+	list[count] = RUNBOOK_SCRIPT;
+	return list;
+}
+
+/* Name the steps of done_after that have been forgotten too. Return whether any is still done. */
+static bool report_later_steps(const struct once_run *run, const uint32_t *later)
+{
+	bool is_any_done = false;
+
+	for (; *later != RUNBOOK_SCRIPT; later++)
+		if (runbook_is_done(&run->rules, *later))
+			is_any_done = true;
+		else
+			log_error("%s: also forgot step %s", run->key, run->steps[*later]->path);
+	return is_any_done;
 }
 
 /* Return the crashed commands at or inside a step, in a list that ends with RUNBOOK_SCRIPT. */
@@ -204,21 +215,28 @@ static void warn_of_kept_id(struct once_run *run, uint32_t step)
 		hint_for_mark(run, step), hint_for_verb(run, "forget", step));
 }
 
-enum exit_code repair_forget(struct once_run *run, uint32_t step)
+enum exit_code repair_forget(struct once_run *run, uint32_t step, enum runbook_scope scope)
 {
-	/* The warnings depend on the states before runbook_forget changes them. */
-	const uint32_t *crashed = crashed_within(run, step);
+	/* The messages depend on the states before runbook_forget changes them. */
+	const uint32_t *crashed = crashed_within(run, step), *later = done_after(run, step);
 	bool was_done = runbook_is_done(&run->rules, step);
 	struct runbook_decision d =
-		runbook_forget(&run->rules, step, run->record.state == REQUEST_RUNNING);
+		runbook_forget(&run->rules, step, scope, run->record.state == REQUEST_RUNNING);
 	enum exit_code code =
 		d.action == RUNBOOK_STOP ? refuse(run, d) : run_repair_forget(run, step);
+	bool keeps_later_steps;
 
-	if (code == EXIT_YES && was_done)
-		warn_of_later_steps(run, step);
-	for (; code == EXIT_YES && *crashed != RUNBOOK_SCRIPT; crashed++)
+	if (code != EXIT_YES)
+		return code;
+	keeps_later_steps = report_later_steps(run, later);
+	if (keeps_later_steps && was_done)
+		log_warning_hint(LOG_TEXT("%s: the commands after %s stay done", run->key,
+					  run->steps[step]->path),
+				 "to repeat them all, run: %s --onward",
+				 hint_for_forget(run, step));
+	for (; *crashed != RUNBOOK_SCRIPT; crashed++)
 		warn_of_kept_id(run, *crashed);
-	return code;
+	return EXIT_YES;
 }
 
 /* --- Options. */

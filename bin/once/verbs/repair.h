@@ -11,9 +11,9 @@
 extern const struct opt_verb mark_verb;
 
 /*
- * Make the next call of a run that is not running repeat a step, with the steps inside it.
- * Log any failure, and return the exit status.
+ * Make the next call of a run that is not running repeat a step, with the steps inside it and
+ * the later steps in the scope. Log any failure, and return the exit status.
  */
-enum exit_code repair_forget(struct once_run *run, uint32_t step);
+enum exit_code repair_forget(struct once_run *run, uint32_t step, enum runbook_scope scope);
 
 #endif

@@ -223,7 +223,7 @@ once: warning: b/a: the stored output is truncated or masked'
 	local call
 
 	each 0 a
-	for call in 'status b' 'show b' 'show b/' 'forget b' 'forget b/' 'status --exit-code b/'; do
+	for call in 'status b' 'show b' 'show b/' 'status --exit-code b/'; do
 		# shellcheck disable=SC2086 # the words of a call
 		run ! once $call
 		assert_output_has 'hint: this is a batch, '
@@ -233,6 +233,21 @@ once: warning: b/a: the stored output is truncated or masked'
 	assert_equal "$(once status b/a | cut -f 2)" 'done'
 	run -1 once forget b/other
 	[[ $output != *batch* ]]
+}
+
+@test "forget PREFIX/: the hint starts the batch over, including its crashed items" {
+	local name line
+
+	once b-other -- true
+	for name in b b/; do
+		run -120 once each b -c 'echo "$1" >>ran; exit "$1"' <<<$'0\n1\n120'
+		run -1 once forget -s "$HOLDFAST_STORE" "$name"
+		assert_output_has 'hint: this is a batch, '
+		line=${output##*run: }
+		env -u HOLDFAST_STORE sh -c "$line"
+		assert_equal "$(once list | cut -f 1)" b-other
+	done
+	assert_equal "$(xargs <ran)" '0 1 120 0 1 120'
 }
 
 @test "status PREFIX/: it prints the items that are not done, and the counts" {

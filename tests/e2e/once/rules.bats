@@ -282,10 +282,11 @@ load ../../lib/runbook
 	call 0
 	run_tool once forget r a
 	old=$stderr
-	follow 0 'once forget r b'
+	follow 0 --onward
+	steps_are a:pending b:pending
 	call 0
 	stderr=$old
-	follow 1 'once forget r b'
+	follow 1 --onward
 }
 
 @test "unknown outcomes: the hints lead to a new ID for work that was reversed" {

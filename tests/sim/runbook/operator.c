@@ -22,6 +22,14 @@ bool operator_mark(unsigned step)
 	return true;
 }
 
+static bool has_later_effect(unsigned step)
+{
+	for (unsigned i = step + 1; i <= script.count; i++)
+		if (!script_is_within(&script, i, step) && world.effects[i].is_present)
+			return true;
+	return false;
+}
+
 /*
  * An effect ends with the write that says so, and the operator need not repeat an interrupted
  * forget.
@@ -30,14 +38,24 @@ static void forget(unsigned step, bool is_truthful)
 {
 	struct runbook_step steps[STEPS_MAX + 1];
 	struct runbook r;
+	enum runbook_scope scope = RUNBOOK_LATER_MANUAL;
 	uint32_t written;
 
+	if (has_later_effect(step) && happens(step, "--onward"))
+		scope = RUNBOOK_ALL_LATER;
 	store_load(&r, steps);
-	if (runbook_forget(&r, step, false).action == RUNBOOK_STOP)
+	if (runbook_forget(&r, step, scope, false).action == RUNBOOK_STOP)
 		return;
 	while (store_write_next(&r, &written)) {
-		if (!script_is_within(&script, written, step))
-			continue;
+		if (written != step && script_is_within(&script, step, written))
+			continue; /* the run, or a step around the forgotten one */
+		if (steps[written].record.state != STEP_PENDING)
+			continue; /* a step around a later one */
+		/* The records cannot know a group that the script has gained since. */
+		require(script_is_within(&script, written, step) ||
+				script.change == CHANGE_GAINS_GROUP ||
+				!script_shares_group(&script, step, written),
+			written, "ONCE: a parallel step is forgotten");
 		world.keys[written].is_released = true;
 		if (is_truthful && script_is_leaf(&script, written))
 			effects_remove(written);

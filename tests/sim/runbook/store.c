@@ -56,6 +56,7 @@ void store_load(struct runbook *r, struct runbook_step *steps)
 	runbook_init(r, world.run_state, steps);
 	for (unsigned i = 1; i <= script.count; i++) {
 		runbook_add(r, script.steps[i].outer, is_exempt(i));
+		steps[i].is_manual = script.steps[i].kind == KIND_MANUAL;
 		if (world.records[i].state != STEP_NEW)
 			store_read(r, i);
 	}
