@@ -391,7 +391,6 @@ enum exit_code command_probe(struct once_command *c)
 enum attempt_verdict command_judge(struct once_command *c, enum attempt_kind kind)
 {
 	const struct attempt_facts attempt = { .kind = kind,
-					       .argv = c->run.argv,
 					       .result = c->result,
 					       .retry = c->retry,
 					       .has_retry_text = c->has_retry_text };

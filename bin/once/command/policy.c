@@ -8,7 +8,6 @@
 #include "base/backoff.h"
 #include "base/exit.h"
 #include "base/num.h"
-#include "base/path.h"
 
 #include "base/banned.h"
 
@@ -88,18 +87,6 @@ static bool retries_on(const struct command_options *o, unsigned code)
 	return o->retry_on != nullptr && is_listed(o->retry_on, code);
 }
 
-/* Return whether the command is `hbmon until`, or `hbmon wait` without a command of its own. */
-static bool is_wait(char *const *argv)
-{
-	if (argv[0] == nullptr || argv[1] == nullptr || strcmp(path_name(argv[0]), "hbmon") != 0)
-		return false;
-	if (strcmp(argv[1], "wait") != 0)
-		return strcmp(argv[1], "until") == 0;
-	while (*argv != nullptr && strcmp(*argv, "--") != 0)
-		argv++;
-	return *argv == nullptr;
-}
-
 static enum recorded_end end_of(const struct command_options *o, const struct attempt_facts *a)
 {
 	const struct recorded_result *r = &a->result;
@@ -111,7 +98,7 @@ static enum recorded_end end_of(const struct command_options *o, const struct at
 		return r->end;
 	if (r->code == COMMAND_SSH_ERROR)
 		return RECORDED_KILLED; /* a remote command may be done, or still be running */
-	if (r->code == EXIT_DEADLINE && o->retries == 0 && !is_wait(a->argv))
+	if (r->code == EXIT_DEADLINE)
 		return RECORDED_EXITED_LATE; /* a time limit may have cut the work short */
 	return RECORDED_EXITED;
 }

@@ -51,7 +51,6 @@ enum attempt_kind : uint8_t {
 
 struct attempt_facts {
 	enum attempt_kind kind;
-	char *const *argv;
 	struct recorded_result result;
 	uint64_t retry; /* the number of retries so far */
 	bool has_retry_text; /* its output has a text of --retry-if-output */

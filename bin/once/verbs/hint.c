@@ -248,10 +248,8 @@ bool hint_fits(const struct buf *command)
 void hint_explain_status(unsigned code, bool has_time_limit)
 {
 	if (code == EXIT_DEADLINE && !has_time_limit)
-		log_error(
-			"status 124 counts as a crash, because a timeout may have cut the work "
-			"short; in a script, follow a wait with || exit 1; for a nested once try, "
-			"add --retry-on 124 to the outer once");
+		log_error("status 124 counts as a crash, because a timeout may have cut the work "
+			  "short; only if a second run is harmless, add --on-crash rerun");
 	if (code == COMMAND_SSH_ERROR)
 		log_error("status 255 counts as a crash, because ssh exits with it after a lost "
 			  "connection; with --retry-on 1-255, it is an ordinary "

@@ -11,13 +11,13 @@ load ../../lib/runbook
 	printf '%s\n' '#!/bin/sh' 'act pay; exit 124' >bin/late
 	chmod +x bin/late
 	run -124 once r -- late
-	assert_output_has '|| exit 1'
+	assert_output_has 'harmless, add --on-crash rerun'
 	run -120 once r -- late
-	assert_output_has '--retry-on 124'
+	assert_output_has 'harmless, add --on-crash rerun'
 	run -120 once each b -- late <<<item
 	run -120 once each b -- late <<<item
 	run -124 once s -- once step a -- late
-	assert_output_has '|| exit 1'
+	assert_output_has 'harmless, add --on-crash rerun'
 	run -120 once s -- once step a -- late
 	effects_are pay pay pay
 	for job in 'timeout 60 late' 'once try --retries 0 -- late' 'once inner -- late' \
@@ -33,21 +33,40 @@ load ../../lib/runbook
 @test "status 124: a command's own status is not blamed on a time limit of once" {
 	run -120 once each b -c 'exit "$1"' <<<124
 	[[ $output != *'its time limit'* ]]
-	assert_output_has '|| exit 1'
+	assert_output_has 'harmless, add --on-crash rerun'
 	run -120 once each b -c 'exit "$1"' <<<124
-	assert_output_has '|| exit 1'
+	assert_output_has 'harmless, add --on-crash rerun'
 	run -124 once s -- once step --time-limit 1h a -c 'exit 124'
 	[[ $output != *'its time limit'* ]]
 	run -124 once t -- once step --time-limit 10ms a -- tail -f /dev/null
 	assert_output_has 'terminated at its time limit'
 }
 
-@test "status 124: work that may be retried is an ordinary failure" {
+@test "status 124: --retries does not repeat a key, a step or an item that has timed out" {
+	local retries=(--retries 2 --retry-delay 0) pay=(-c 'act pay; exit 124') text
+
+	for text in '' --retry-if-output=refused; do
+		run -124 once "${retries[@]}" $text r "${pay[@]}" </dev/null
+		run_is crashed
+		start_over
+		run -124 once r -- once step "${retries[@]}" $text a "${pay[@]}" </dev/null
+		steps_are a:crashed
+		run -120 once each "${retries[@]}" $text "b$text" "${pay[@]}" <<<item
+		effects_are pay pay
+		start_over
+	done
+}
+
+@test "status 124: it is retried with --retry-on 124 or --on-crash rerun" {
+	local job=(--retries 1 --retry-delay 0 r -c 'act a; exit 124')
+
 	run -124 once --retry-on 124 r -- timeout 60 sh -c 'exit 124'
 	run_is failed
-	run -124 once --retries 1 --retry-delay 0 r -- timeout 60 sh -c 'act a; exit 124' </dev/null
+	run -124 once --retry-on 124 "${job[@]}" </dev/null
 	run_is failed
-	effects_are a a
+	run -124 once --on-crash rerun "${job[@]}" </dev/null
+	run_is crashed
+	effects_are a a a a
 }
 
 @test "a wait that gives up exits with 1, and blocks neither a script's key nor its step" {

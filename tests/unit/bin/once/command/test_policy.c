@@ -5,11 +5,6 @@
 
 #include "unit/unit.h"
 
-#define WORDS(...) ((char *const[]){ __VA_ARGS__, nullptr })
-
-static char pay[] = "pay";
-static char *const payment[] = { pay, nullptr };
-
 static const struct recorded_result failed = { .code = 1 }, ssh_failed = { .code = 255 },
 				    late = { .code = 124 },
 				    killed = { .end = RECORDED_KILLED, .code = 137 },
@@ -21,7 +16,6 @@ static const char *verdicts(struct command_options o, struct attempt_facts a)
 	static char text[ATTEMPT_OF_TRY + 2];
 	enum recorded_end end;
 
-	a.argv = payment;
 	for (a.kind = ATTEMPT_OF_KEY; a.kind <= ATTEMPT_OF_TRY; a.kind++)
 		text[a.kind] = "LCUR"[attempt_judge(&o, &a, &end)];
 	return text;
@@ -35,12 +29,11 @@ static void check(struct command_options o, struct recorded_result r, const char
 	assert_string_equal(verdicts(o, (struct attempt_facts){ .result = r, .retry = 2 }), "LLLL");
 }
 
-static enum recorded_end end_of(struct command_options o, struct recorded_result r,
-				char *const *argv)
+static enum recorded_end end_of(struct command_options o, struct recorded_result r)
 {
 	enum recorded_end end;
 
-	(void)attempt_judge(&o, &(struct attempt_facts){ .argv = argv, .result = r }, &end);
+	(void)attempt_judge(&o, &(struct attempt_facts){ .result = r }, &end);
 	return end;
 }
 
@@ -50,7 +43,6 @@ static void test_policy__only_a_wanted_failure_is_retried(void **state)
 	check((struct command_options){}, (struct recorded_result){}, "LLLL");
 	check((struct command_options){ .retry_on = "1-255" }, (struct recorded_result){}, "LLLL");
 	check((struct command_options){}, failed, "RRRR");
-	check((struct command_options){}, late, "RRRR");
 	check((struct command_options){ .retry_on = "7,1-3" }, failed, "RRRR");
 	check((struct command_options){ .retry_on = "7" }, failed, "LLLL");
 }
@@ -61,6 +53,9 @@ static void test_policy__a_crash_is_retried_only_with_permission(void **state)
 	check((struct command_options){}, killed, "UURU");
 	check((struct command_options){}, timed_out, "UURR");
 	check((struct command_options){}, ssh_failed, "UURR");
+	check((struct command_options){}, late, "UURR");
+	check((struct command_options){ .retry_on = "124" }, late, "RRRR");
+	check((struct command_options){ .on_crash = "rerun" }, late, "RRRR");
 	check((struct command_options){ .retry_on = "1-255" }, killed, "UURR");
 	check((struct command_options){ .retry_on = "124" }, timed_out, "UURR");
 	check((struct command_options){ .retry_on = "255" }, ssh_failed, "RRRR");
@@ -80,23 +75,17 @@ static void test_policy__a_signal_cancels_any_retry(void **state)
 
 static void test_policy__statuses_124_and_255_are_crashes(void **state)
 {
-	char hbmon[] = "/usr/bin/hbmon", wait[] = "wait", until[] = "until", run[] = "run";
 	const struct command_options none = {}, retries = { .retries = 1 };
 	const struct command_options listed = { .retry_on = "124,255" };
 
 	(void)state;
-	assert_int_equal(end_of(none, failed, payment), RECORDED_EXITED);
-	assert_int_equal(end_of(none, late, payment), RECORDED_EXITED_LATE);
-	assert_int_equal(end_of(retries, late, payment), RECORDED_EXITED);
-	assert_int_equal(end_of(listed, late, payment), RECORDED_EXITED);
-	assert_int_equal(end_of(listed, timed_out, payment), RECORDED_TIMED_OUT);
-	assert_int_equal(end_of(retries, ssh_failed, payment), RECORDED_KILLED);
-	assert_int_equal(end_of(listed, ssh_failed, payment), RECORDED_EXITED);
-	assert_int_equal(end_of(none, late, WORDS(hbmon, wait)), RECORDED_EXITED);
-	assert_int_equal(end_of(none, late, WORDS(hbmon, until)), RECORDED_EXITED);
-	assert_int_equal(end_of(none, late, WORDS(hbmon, run)), RECORDED_EXITED_LATE);
-	assert_int_equal(end_of(none, late, WORDS(hbmon)), RECORDED_EXITED_LATE);
-	assert_int_equal(end_of(none, late, WORDS(pay, wait)), RECORDED_EXITED_LATE);
+	assert_int_equal(end_of(none, failed), RECORDED_EXITED);
+	assert_int_equal(end_of(none, late), RECORDED_EXITED_LATE);
+	assert_int_equal(end_of(retries, late), RECORDED_EXITED_LATE);
+	assert_int_equal(end_of(listed, late), RECORDED_EXITED);
+	assert_int_equal(end_of(listed, timed_out), RECORDED_TIMED_OUT);
+	assert_int_equal(end_of(retries, ssh_failed), RECORDED_KILLED);
+	assert_int_equal(end_of(listed, ssh_failed), RECORDED_EXITED);
 }
 
 static void test_policy__the_pause_doubles_up_to_a_minute(void **state)
@@ -138,6 +127,7 @@ static void test_policy__a_text_in_the_output_retries_no_success_and_no_crash(vo
 	assert_string_equal(verdicts(o, match), "UURU");
 	check(o, failed, "LLLL");
 	check(o, timed_out, "UURR");
+	check(o, late, "UURR");
 	o.retry_on = "124,7";
 	match.result = failed;
 	assert_string_equal(verdicts(o, match), "RRRR");
