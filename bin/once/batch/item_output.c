@@ -6,11 +6,12 @@
 #include <unistd.h>
 
 #include "base/array.h"
+#include "base/num.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
 
-constexpr size_t PIECE_BYTES = 1 << 16;
+constexpr size_t SHOWN_BYTES = 4096; /* of a failure's file, which may be a whole dump */
 
 void item_output_init(struct item_output *o, const char *item, bool has_labels, bool is_live,
 		      struct spool *spool)
@@ -52,13 +53,16 @@ struct span item_output_add(struct item_output *o, int stream, struct span piece
 	return SPAN_LITERAL("");
 }
 
-static void move_file_to_spool(struct item_output *o)
+static void spool_end_of_file(struct item_output *o)
 {
-	char piece[PIECE_BYTES];
-	int64_t n;
+	char piece[SHOWN_BYTES];
+	struct stat st;
+	int64_t n = fd_stat(o->file.fd, &st);
 
-	for (uint64_t offset = 0; (n = fd_read_at(o->file.fd, piece, sizeof(piece), offset)) > 0;
-	     offset += (uint64_t)n)
+	if (n == 0)
+		n = fd_read_at(o->file.fd, piece, sizeof(piece),
+			       num_max((uint64_t)st.st_size, sizeof(piece)) - sizeof(piece));
+	if (n > 0)
 		spool_add(o->spool, STDOUT_FILENO,
 			  add_labels(o, STDOUT_FILENO, span_of(piece, (size_t)n)));
 }
@@ -70,10 +74,11 @@ void item_output_finish(struct item_output *o, bool is_success)
 		label_end(&o->labels[0], &o->labeled);
 	}
 	if (o->file.fd >= 0 && !is_success)
-		move_file_to_spool(o);
+		spool_end_of_file(o);
 	else if (o->file.fd >= 0 && o->spool->hold_error == 0)
 		o->spool->write_error =
-			o->file_error < 0 ? o->file_error : output_dir_name(o->dir, &o->file);
+			o->file_error < 0 ? o->file_error
+					  : output_dir_name(o->dir, &o->file, /* is_done */ false);
 	file_replace_release(&o->file);
 	for (size_t i = 0; i < ARRAY_COUNT(o->labels) && o->has_labels; i++) {
 		buf_reset(&o->labeled);

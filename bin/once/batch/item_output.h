@@ -32,8 +32,8 @@ void item_output_init(struct item_output *o, const char *item, bool has_labels, 
 struct span item_output_add(struct item_output *o, int stream, struct span piece);
 
 /*
- * End the attempt, and release o. Only a success gives the file its name. Otherwise, the contents
- * move to the spool, because they may explain the failure.
+ * End the attempt, and release o. Only a success gives the file its name. Otherwise, its end goes
+ * to the spool, because that may explain the failure.
  */
 void item_output_finish(struct item_output *o, bool is_success);
 

@@ -378,6 +378,7 @@ static bool has_succeeded(const struct item_job *job)
 static void report_end(struct item_job *job)
 {
 	const struct recorded_result *r = &job->command.result;
+	const struct batch_output *output = job->pool->places.output;
 	const char *key = job->call.run.key;
 	enum item_state state = ITEM_CRASHED;
 
@@ -394,6 +395,8 @@ static void report_end(struct item_job *job)
 		state = ITEM_DONE;
 		job->item->revision = job->call.run.record.revision;
 		job->item->is_cut |= job->call.is_confirmed;
+		if (output->sink == SINK_DIRECTORY)
+			output_dir_unmark(&output->directory, job->item->text);
 	} else {
 		state = ITEM_FAILED;
 		log_error("%s: failed with status %u", key, r->code);
@@ -414,8 +417,10 @@ static void note_delivery(const struct item_job *job, bool is_cut_off)
 	struct batch_item *item = job->item;
 
 	item->is_cut = (job->call.run.record.cut & REQUEST_OUT_CUT) != 0;
-	if (job->spool.hold_error < 0 || job->spool.write_error < 0 ||
-	    (is_cut_off && sink == SINK_DATA))
+	if (job->spool.write_error == -EEXIST)
+		item->delivery = DELIVERY_BLOCKED;
+	else if (job->spool.hold_error < 0 || job->spool.write_error < 0 ||
+		 (is_cut_off && sink == SINK_DATA))
 		item->delivery = DELIVERY_FAILED;
 	else if (item->is_cut && may_collect_results(sink))
 		item->delivery = DELIVERY_ONLY_COPY;
@@ -427,9 +432,12 @@ static enum exit_code report_undelivered(const char *name, const struct spool *s
 {
 	if (spool->hold_error < 0)
 		return command_report_errno(name, HELD_OUTPUT_FAILURE, spool->hold_error);
-	if (spool->write_error != SPOOL_UNFINISHED)
+	if (spool->write_error == -EEXIST)
+		log_error("%s: no file written: another file is in the way", name);
+	else if (spool->write_error == SPOOL_UNFINISHED)
+		log_error("%s: no file written: the output may be incomplete", name);
+	else
 		return command_report_errno(name, "cannot write output", spool->write_error);
-	log_error("%s: no file written: the output may be incomplete", name);
 	return EXIT_IO;
 }
 

@@ -4,12 +4,19 @@
  * A file gets its name only when it is complete. The name is the item, with %XX for each '/', '%',
  * '#' and control character, and for a leading '.' or '-'. A name that would be too long is cut
  * like a key. Distinct items thus have distinct names, none of which leads out of the directory.
+ *
+ * No file is replaced, except one that an earlier attempt has named before a crash. Such a file is
+ * recognized by its *marker*: an empty, hidden file with the same modification time, which stays
+ * until the item is done. A file that the command has written, moved there or changed has none.
  */
 #ifndef ONCE_BATCH_OUTPUT_DIR_H
 #define ONCE_BATCH_OUTPUT_DIR_H
 
 #include "base/arena.h"
 #include "os/fs/file.h"
+
+/* The start of the hint for a file that is in the way. */
+#define OUTPUT_DIR_HINT "if the command writes its own files, omit --output-dir; otherwise, "
 
 struct output_dir {
 	const char *path;
@@ -37,9 +44,17 @@ const char *output_dir_path(const struct output_dir *dir, const char *item, stru
 				    struct file_replace *file);
 
 /*
- * Sync the file, and give it its name. That name need not be durable, because a missing file is
- * noticed, unlike an empty one. Return 0 or a negative errno.
+ * Sync the file, and give it its name, with a marker unless its item is done. That name need not be
+ * durable, because a missing file is noticed, unlike an empty one. Return 0, -EEXIST if another
+ * file is in the way, or another negative errno.
  */
-[[nodiscard]] int output_dir_name(const struct output_dir *dir, struct file_replace *file);
+[[nodiscard]] int output_dir_name(const struct output_dir *dir, struct file_replace *file,
+				  bool is_done);
+
+/* Return whether the item's file has its marker, and so may be replaced. */
+bool output_dir_is_marked(const struct output_dir *dir, const char *item);
+
+/* Remove any marker of an item that is done. */
+void output_dir_unmark(const struct output_dir *dir, const char *item);
 
 #endif

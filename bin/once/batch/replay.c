@@ -25,6 +25,8 @@ struct replay {
 	struct batch_output *output;
 	struct buf pending; /* for standard output */
 	int error; /* of the first write that has failed, or 0 */
+	const char
+		*failed_path; /* with --output-dir: the file of that write, or else the directory */
 };
 
 enum batch_sink replay_sink_of_stdout(void)
@@ -71,9 +73,12 @@ static bool has_foreign_file(const struct batch_survey *s, const struct output_d
 		item->had_file = false; /* only the first survey counts */
 		if (item->state != ITEM_NEW && item->state != ITEM_FAILED)
 			continue;
+		if (item->state == ITEM_FAILED && output_dir_is_marked(directory, item->text))
+			continue; /* its rerun after a crash has failed */
 		path = output_dir_path(directory, item->text, &s->template->call->run.texts);
 		log_error_hint(LOG_TEXT("%s already exists, but its item is not done", path),
-			       "%s, or remove the old file: %s", advice, HINT_PATH(path));
+			       OUTPUT_DIR_HINT "%s, or move this file away: %s", advice,
+			       HINT_PATH(path));
 		return true;
 	}
 	return false;
@@ -104,7 +109,7 @@ static void print(struct replay *r, const struct batch_item *item, struct span s
 		write_pending(r);
 }
 
-static int restore_file(const struct replay *r, const struct batch_item *item, struct span stored)
+static int restore_file(struct replay *r, const struct batch_item *item, struct span stored)
 {
 	struct file_replace file;
 	int error = output_dir_create(&r->output->directory, item->text, &file);
@@ -112,8 +117,13 @@ static int restore_file(const struct replay *r, const struct batch_item *item, s
 	if (error == 0)
 		error = fd_write(file.fd, stored);
 	if (error == 0)
-		error = output_dir_name(&r->output->directory, &file);
+		error = output_dir_name(&r->output->directory, &file, /* is_done */ true);
 	file_replace_release(&file);
+	if (error == -EEXIST && output_dir_has(&r->output->directory, item->text) > 0)
+		return 0; /* another call has restored it meanwhile */
+	if (error < 0)
+		r->failed_path = output_dir_path(&r->output->directory, item->text,
+						 &r->survey->template->call->run.texts);
 	return error;
 }
 
@@ -187,8 +197,10 @@ static size_t count_pending(struct replay *r)
 
 		if (!is_pending(item))
 			continue;
-		if (r->output->sink == SINK_DIRECTORY)
+		if (r->output->sink == SINK_DIRECTORY) {
 			has_file = output_dir_has(&r->output->directory, item->text);
+			output_dir_unmark(&r->output->directory, item->text);
+		}
 		if (has_file < 0)
 			r->error = has_file;
 		else if (has_file > 0)
@@ -204,6 +216,7 @@ enum exit_code replay_items(const struct batch_survey *s, struct batch_output *o
 	struct replay r = { .survey = s,
 			    .common = s->template->call,
 			    .output = output,
+			    .failed_path = output->directory.path,
 			    .pending = BUF_INIT(SIZE_MAX / 2) };
 	const struct once_run *run = &r.common->run;
 	enum exit_code code = EXIT_YES;
@@ -223,7 +236,6 @@ enum exit_code replay_items(const struct batch_survey *s, struct batch_output *o
 	buf_release(&r.pending);
 	if (r.error == 0 || r.error == -EPIPE) /* as after head(1) */
 		return code;
-	return command_report_errno(output->sink == SINK_DIRECTORY ? output->directory.path
-								   : run->key,
+	return command_report_errno(output->sink == SINK_DIRECTORY ? r.failed_path : run->key,
 				    "cannot write output", r.error);
 }

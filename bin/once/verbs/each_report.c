@@ -203,6 +203,15 @@ static const char *command_for(const struct once_batch *b, const char *verb,
 	return text;
 }
 
+/* Return the path of an item's file in --output-dir, quoted for the shell. */
+static const char *quoted_path_of(const struct once_batch *b, const struct batch_item *item)
+{
+	struct arena *texts = &b->survey.template->call->run.texts;
+	const char *path = output_dir_path(&b->output.directory, item->text, texts);
+
+	return arena_copy(texts, span_str(HINT_PATH(path)));
+}
+
 /* Say how to get the output that this call could not write. */
 static void hint_for_unwritten(const struct once_batch *b, const struct batch_item *item)
 {
@@ -224,13 +233,10 @@ static void hint_for_unwritten(const struct once_batch *b, const struct batch_it
 /* Say what to do about output that an earlier call has printed, but could not store. */
 static void hint_for_lost(const struct once_batch *b, const struct batch_item *item)
 {
-	struct arena *texts = &b->survey.template->call->run.texts;
-
 	if (b->output.sink == SINK_DIRECTORY)
 		log_hint("the work is done; only if a second run is harmless, run for example: %s; "
 			 "otherwise, restore or create %s",
-			 command_for(b, "forget", item),
-			 HINT_PATH(output_dir_path(&b->output.directory, item->text, texts)));
+			 command_for(b, "forget", item), quoted_path_of(b, item));
 	else
 		log_hint("the work is done; if you do not need that output, %s; otherwise, and "
 			 "only if a second run is harmless, add --output-dir DIR, and run for "
@@ -296,6 +302,7 @@ static void report_cut_output(const struct once_batch *b)
 
 void each_report_end(const struct once_batch *b, enum exit_code code)
 {
+	const struct batch_item *blocked = first_with_delivery(b, DELIVERY_BLOCKED);
 	const struct batch_item *unwritten = first_with_delivery(b, DELIVERY_FAILED);
 
 	if (b->stop == BATCH_REFUSED)
@@ -307,7 +314,10 @@ void each_report_end(const struct once_batch *b, enum exit_code code)
 	if (code != EXIT_YES || !b->survey.template->call->is_quiet)
 		report_summary(b);
 	report_failures(b);
-	if (unwritten != NULL)
+	if (blocked != NULL)
+		log_hint(OUTPUT_DIR_HINT "move %s away, and repeat the call",
+			 quoted_path_of(b, blocked));
+	else if (unwritten != NULL)
 		hint_for_unwritten(b, unwritten);
 	else
 		give_hint(b);

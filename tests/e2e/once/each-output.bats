@@ -136,17 +136,77 @@ load ../../lib/batch
 	assert_equal "$(cat out/a out-*/a)" $'1\n2'
 }
 
-@test "output-dir: a rerun replaces the file of a crashed item, and a probe writes none" {
-	local batch=(--output-dir out b
-		-c 'echo "$1 $ONCE_ATTEMPT"; ((ONCE_ATTEMPT > 1)) || exit 120')
+@test "output-dir: a file that the command writes or moves there stays, and the batch stops" {
+	local command
 
+	for command in 'sort -o "out/$1" "$1"' 'mv "$1" out' 'mv "$1" kept; ln -s ../kept "out/$1"'; do
+		rm -rf out
+		echo data | tee a >b
+		run_tool once each --output-dir out "b${#command}" -c "$command" <<<$'a\nb'
+		assert_status 74
+		assert_stderr_has '1 of 2 done, 1 not started'
+		assert_stderr_has 'if the command writes its own files, omit --output-dir'
+		once each "b${#command}" -c "$command" <<<$'a\nb'
+		assert_equal "$(ls -A out | xargs) $(cat out/* | xargs)" 'a b data data'
+	done
+}
+
+@test "output-dir: a rerun keeps the file that a crashed command has moved there" {
+	local batch=(--output-dir out --on-crash rerun b
+		-c '((ONCE_ATTEMPT > 1)) || { mv "$1" out; exit 120; }; act "$1"')
+
+	echo data | tee a >b
 	run -120 once each "${batch[@]}" <<<$'a\nb'
-	assert_equal "$(ls -A out)" ''
-	echo partial >out/a
-	once each --on-crash rerun "${batch[@]}" <<<a
+	run -74 once each "${batch[@]}" <<<a
+	touch b.fail
+	run -1 once each "${batch[@]}" <<<b
+	run -74 once each "${batch[@]}" <<<b
+	assert_output_has 'omit --output-dir'
+	items_are a:done b:failed
+	assert_equal "$(cat out/a out/b | xargs)" 'data data'
+}
+
+# crash_after_file ITEM ARG...: kill a batch after it has named the file, but before the result.
+crash_after_file()
+{
+	: >hung
+	HUNG_SYNC=$PWD/hung LD_PRELOAD=$PWD/hung_sync.so once each "${@:2}" <<<"$1" 3>&- &
+	wait_until 60 test -s hung
+	kill -KILL $!
+	rm hung
+	wait_until 60 sh -c 'once status "b/$0" | grep -q crashed' "$1"
+}
+
+@test "output-dir: a rerun replaces the file that once has written, unless that was changed" {
+	local batch=(--output-dir out --on-crash rerun b -c 'act "$1"; echo "$1 $ONCE_ATTEMPT"')
+
+	compile_preload hung_sync
+	crash_after_file a "${batch[@]}"
+	crash_after_file a "${batch[@]}"
 	assert_file_is out/a 'a 2'
-	run -74 once each --on-crash 'ask:echo found' "${batch[@]}" <<<b
-	[ ! -e out/b ]
+	touch a.fail
+	run -1 once each "${batch[@]}" <<<a
+	rm a.fail
+	once each "${batch[@]}" <<<a
+	assert_file_is out/a 'a 4'
+	crash_after_file b "${batch[@]}"
+	echo 'b 9' >out/b
+	run -74 once each "${batch[@]}" <<<b
+	assert_file_is out/b 'b 9'
+	assert_equal "$(ls -A out | xargs)" 'a b'
+}
+
+@test "output-dir: a crashed command leaves no file, and a probe writes none" {
+	local batch=(--output-dir out b -c 'echo "$1"; exit 120')
+
+	run -120 once each "${batch[@]}" <<<a
+	run -74 once each --on-crash 'ask:echo found' "${batch[@]}" <<<a
+	assert_equal "$(ls -A out)" ''
+}
+
+@test "output-dir: of a failed item's file, only the last 4K are shown" {
+	once each --output-dir out b -c 'seq "$1"; false' <<<100000 2>errors && false
+	head -c 4096 errors | cmp - <(seq 100000 | tail -c 4096)
 }
 
 @test "output-dir: a file that is cut short gets no name" {
@@ -190,9 +250,11 @@ load ../../lib/batch
 	mkdir -p out/a
 	printf 'a\nb\n' >items
 	run -74 once each --output-dir out b -c 'act "$1"; echo "$1"' <items
-	assert_output_has 'b/a: cannot write output'
+	assert_output_has 'b/a: no file written'
+	assert_output_has 'move out/a away, and repeat the call'
 	items_are a:done
 	run -74 once each --output-dir out b -c 'act "$1"; echo "$1"' <items
+	assert_output_has 'out/a: cannot write output'
 	rmdir out/a
 	once each --output-dir out b -c 'act "$1"; echo "$1"' <items
 	assert_equal "$(cat out/*)" $'a\nb'
