@@ -14,7 +14,7 @@
 #include "collections/tree.h"
 
 struct allow_list {
-	struct tree addresses; /* private */
+	struct tree addresses; /* as its keys */
 	int error; /* 0, or an error of config_sources_read or ini_syntax_parse */
 	struct err err; /* the reason for error */
 };

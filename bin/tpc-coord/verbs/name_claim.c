@@ -14,17 +14,14 @@
 #include "client/open/options.h"
 #include "client/open/store_url.h"
 #include "client/recipes/decision.h"
-#include "client/recipes/name_owner.h"
 #include "client/store_loss.h"
 #include "os/log.h"
-#include "bin/tpc-coord/verbs/log_identity.h"
 #include "bin/tpc-coord/verbs/report.h"
 
 #include "base/banned.h"
 
 enum {
-	LOCK_WAIT_MS = 30000,
-	DESCRIPTION_BYTES = 1024
+	LOCK_WAIT_MS = 30000
 };
 
 static int refuse_to_open(struct store **out, struct store_settings settings, bool must_exist,
@@ -146,15 +143,8 @@ static uint64_t committed_until_ms(const struct log_directory *d, const char *gi
 
 /* --- Claiming. */
 
-/* A log directory's side of a claim. It must not move. */
-struct claimant {
-	struct log_identity identity;
-	char description[DESCRIPTION_BYTES];
-	struct name_owner owner;
-};
-
 /* Complete c from c->identity. */
-static void describe_claimant(struct claimant *c, const char *gid)
+static void describe_claimant(struct name_claimant *c, const char *gid)
 {
 	char host[HOST_NAME_MAX + 1] = "";
 
@@ -166,9 +156,8 @@ static void describe_claimant(struct claimant *c, const char *gid)
 					.description = c->description };
 }
 
-/* Fill in c without changing the directory. Return 0 or a negative errno. */
-static int read_claimant(struct claimant *c, const struct log_directory *d, const char *gid,
-			 struct err *err)
+int name_claimant_read(struct name_claimant *c, const struct log_directory *d, const char *gid,
+		       struct err *err)
 {
 	int r = log_identity_read(&c->identity, d->dir, err);
 
@@ -260,7 +249,7 @@ static enum exit_code write_claim(struct name_claim *c, const struct name_owner 
 enum exit_code name_claim_acquire(struct name_claim *c, const char *log, const char *gid,
 				  uint64_t retain_ms)
 {
-	struct claimant claimant;
+	struct name_claimant claimant;
 	struct err err;
 	int r = lock_claim(&c->directory, log, gid, LOCK_WAIT_MS, &err);
 
@@ -296,13 +285,13 @@ static enum exit_code check_unowned_in(struct store *store, const char *url, con
 	struct log_directory directory = { .dir = NULL };
 	struct name_holder holder;
 	enum store_result result;
-	struct claimant claimant;
+	struct name_claimant claimant;
 	enum exit_code code = EXIT_YES;
 	struct err err;
 	int r = log_directory_init_existing(&directory, log, &err);
 
 	if (r == 0)
-		r = read_claimant(&claimant, &directory, gid, &err);
+		r = name_claimant_read(&claimant, &directory, gid, &err);
 	if (r != 0) {
 		code = log_directory_fail(r, &err);
 	} else {
@@ -367,17 +356,17 @@ enum exit_code name_claim_forget(const char *url, struct tls_options tls, const 
 
 /* --- After the outcome. */
 
-static int open_as_claimant(struct store **out, struct claimant *c, const struct log_directory *d,
-			    const char *gid, struct err *err)
+static int open_as_claimant(struct store **out, struct name_claimant *c,
+			    const struct log_directory *d, const char *gid, struct err *err)
 {
-	int r = read_claimant(c, d, gid, err);
+	int r = name_claimant_read(c, d, gid, err);
 
 	return r < 0 ? r : store_open_options(out, &store_defaults, err);
 }
 
 static void delete_claim(const struct log_directory *d, const char *gid)
 {
-	struct claimant claimant;
+	struct name_claimant claimant;
 	struct store *store;
 	struct err err;
 	int r = open_as_claimant(&store, &claimant, d, gid, &err);
@@ -394,7 +383,7 @@ static void delete_claim(const struct log_directory *d, const char *gid)
 static void mark_if_committed(const struct log_directory *d, const char *gid)
 {
 	const uint64_t until_ms = committed_until_ms(d, gid);
-	struct claimant claimant;
+	struct name_claimant claimant;
 	struct store *store;
 	struct err err;
 
@@ -437,38 +426,62 @@ void name_claim_note_commit(const char *log, const char *gid)
 	log_directory_release(&directory);
 }
 
-/* Return whether a name that this log has freed has no other holder. If not, log why. */
-static bool has_no_other_owner(const struct log_directory *d, const char *gid)
+/*
+ * Return EXIT_YES if no holder but `asker` has a name in the store (NULL: the configured one).
+ * Otherwise, log the holder or the failure after `context`, and return the exit status.
+ */
+static enum exit_code check_no_other_holder(struct store *store, const struct name_owner *asker,
+					    const char *context)
 {
 	struct name_holder holder = { .kind = NAME_HOLDER_NONE };
 	enum store_result result = STORE_UNAVAILABLE;
-	struct claimant claimant;
-	struct store *store;
+	struct store *configured = NULL;
 	struct err err;
 
-	if (open_as_claimant(&store, &claimant, d, gid, &err) == 0) {
-		result = name_owner_find_holder(store, &claimant.owner, &holder, &err);
-		if (result == STORE_DONE)
-			result = decision_check_names_complete(store, &err);
-		store_free(store);
-	}
-	if (holder.kind == NAME_HOLDER_STORE)
-		log_error_hint(LOG_TEXT("%s: this host's attempt has aborted, but the name now "
-					"belongs to a transaction with --store",
-					gid),
+	if (store == NULL && store_open_options(&configured, &store_defaults, &err) == 0)
+		store = configured;
+	if (store != NULL)
+		result = name_owner_find_holder(store, asker, &holder, &err);
+	if (result == STORE_DONE)
+		result = decision_check_names_complete(store, &err);
+	store_free(configured);
+	if (holder.kind == NAME_HOLDER_STORE) {
+		log_error_hint(LOG_TEXT("%s: %sthe name belongs to a transaction with --store",
+					asker->gid, context),
 			       "run tpc-coord outcome --store with the URL of the store");
-	else if (holder.kind == NAME_HOLDER_LOG)
-		log_error_hint(LOG_TEXT("%s: this host's attempt has aborted, but the name now "
-					"belongs to %s",
-					gid, holder.description),
-			       "run tpc-coord outcome there");
-	else if (result != STORE_DONE)
-		log_error_cause(&err,
-				"%s: this host's attempt has aborted, but cannot look up the name "
-				"in the store",
-				gid);
-	else
-		return true;
+		return EXIT_UNKNOWN;
+	}
+	if (holder.kind == NAME_HOLDER_LOG) {
+		log_error_hint(LOG_TEXT("%s: %sthe name belongs to %s", asker->gid, context,
+					holder.description),
+			       "run tpc-coord outcome there, or repeat the original command there");
+		return EXIT_UNKNOWN;
+	}
+	if (result == STORE_DONE)
+		return EXIT_YES;
+	log_error_cause(&err, "%s: %scannot look up the name in the store", asker->gid, context);
+	return result == STORE_DENIED ? EXIT_DENIED : EXIT_UNAVAILABLE;
+}
+
+enum exit_code name_claim_check_free(struct store *store, const char *gid)
+{
+	const struct name_owner nobody = { .gid = gid, .identity = SPAN_LITERAL("-") };
+	bool is_shared = true;
+	enum exit_code code = store == NULL ? name_claim_is_needed(&is_shared) : EXIT_YES;
+
+	return code == EXIT_YES && is_shared ? check_no_other_holder(store, &nobody, "") : code;
+}
+
+/* Return whether a name that this log has freed has no other holder. If not, log why. */
+static bool has_no_other_owner(const struct log_directory *d, const char *gid)
+{
+	struct name_claimant claimant;
+	struct err err;
+
+	if (name_claimant_read(&claimant, d, gid, &err) == 0)
+		return check_no_other_holder(NULL, &claimant.owner,
+					     "this host's attempt has aborted, but ") == EXIT_YES;
+	log_failure(&err);
 	return false;
 }
 

@@ -13,9 +13,24 @@
 #include <stdint.h>
 
 #include "base/exit.h"
+#include "client/recipes/name_owner.h"
 #include "client/store.h"
 #include "net/tls/tls_options.h"
 #include "bin/tpc-coord/log/log_directory.h"
+#include "bin/tpc-coord/verbs/log_identity.h"
+
+constexpr size_t NAME_CLAIMANT_DESCRIPTION_BYTES = 1024;
+
+/* A log directory's side of a claim. It must not move, because `owner` points into it. */
+struct name_claimant {
+	struct log_identity identity;
+	char description[NAME_CLAIMANT_DESCRIPTION_BYTES];
+	struct name_owner owner;
+};
+
+/* Fill in c without changing the directory. gid is borrowed. Return 0 or a negative errno. */
+[[nodiscard]] int name_claimant_read(struct name_claimant *c, const struct log_directory *d,
+				     const char *gid, struct err *err);
 
 /* The members are private. A zeroed struct can be released. */
 struct name_claim {
@@ -77,5 +92,12 @@ void name_claim_note_commit(const char *log, const char *gid);
  * another log has taken the name since, or that the store cannot tell.
  */
 bool name_claim_confirm_abort(const char *log, const char *gid);
+
+/*
+ * Return EXIT_YES if a name has no holder in `store` (NULL: the configured one, if it is shared).
+ * Otherwise, log an error, and return EXIT_UNKNOWN if it has one, or the status of a failure. A
+ * pending loss is a failure.
+ */
+enum exit_code name_claim_check_free(struct store *store, const char *gid);
 
 #endif

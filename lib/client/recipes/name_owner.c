@@ -19,7 +19,6 @@
 #define COMMITTED "committed:"
 
 enum {
-	VALUE_BYTES = 16 << 10,
 	CLAIM_ATTEMPTS = 4
 };
 
@@ -36,7 +35,7 @@ struct record {
 static void record_init(struct record *r, const char *gid)
 {
 	buf_init(&r->key, LIMIT_KV_KEY_BYTES);
-	buf_init(&r->value, VALUE_BYTES);
+	buf_init(&r->value, NAME_OWNER_VALUE_BYTES);
 	buf_init(&r->stored_key, LIMIT_KV_KEY_BYTES);
 	r->is_stored = false;
 	kv_reply_init(&r->reply);
@@ -208,7 +207,7 @@ static enum store_result write_claim(struct store *s, struct record *r,
 enum store_result name_owner_claim(struct store *s, const struct name_owner *owner,
 				   uint64_t retain_ms, struct name_holder *out, struct err *err)
 {
-	struct buf value = BUF_INIT(VALUE_BYTES);
+	struct buf value = BUF_INIT(NAME_OWNER_VALUE_BYTES);
 	enum store_result result;
 	struct record r;
 	uint64_t token;
@@ -242,10 +241,16 @@ enum store_result name_owner_find_holder(struct store *s, const struct name_owne
 	return result;
 }
 
+void name_owner_format_commit(const struct name_owner *owner, uint64_t until_ms, struct buf *out)
+{
+	buf_add(out, owner->identity);
+	buf_addf(out, " " COMMITTED "%" PRIu64 " %s", until_ms, owner->description);
+}
+
 enum store_result name_owner_mark_committed(struct store *s, const struct name_owner *owner,
 					    uint64_t until_ms, struct err *err)
 {
-	struct buf value = BUF_INIT(VALUE_BYTES);
+	struct buf value = BUF_INIT(NAME_OWNER_VALUE_BYTES);
 	enum store_result result;
 	struct record r;
 
@@ -254,9 +259,7 @@ enum store_result name_owner_mark_committed(struct store *s, const struct name_o
 	if (result == STORE_DONE && is_owned_by(&r, owner)) {
 		struct kv_op put = { .type = KV_OP_PUT, .put.lease = r.lease };
 
-		buf_add(&value, owner->identity);
-		buf_addf(&value, " " COMMITTED "%" PRIu64 " ", until_ms);
-		buf_add(&value, fields_of(&r).description);
+		name_owner_format_commit(owner, until_ms, &value);
 		put.put.key = buf_span(&r.key);
 		put.put.value = buf_span(&value);
 		result = update(s, &r, &put, err);

@@ -21,6 +21,7 @@ struct name_owner {
 	const char *description; /* of the log, for messages */
 };
 
+constexpr size_t NAME_OWNER_VALUE_BYTES = 16 << 10;
 constexpr size_t NAME_HOLDER_IDENTITY_BYTES = 64;
 constexpr size_t NAME_HOLDER_DESCRIPTION_BYTES = 2048;
 
@@ -50,6 +51,9 @@ enum store_result name_owner_claim(struct store *s, const struct name_owner *own
 /* Fill in *out as name_owner_claim does, but claim nothing. */
 enum store_result name_owner_find_holder(struct store *s, const struct name_owner *owner,
 					 struct name_holder *out, struct err *err);
+
+/* Append the value of a claim that is marked as committed until a Unix time. */
+void name_owner_format_commit(const struct name_owner *owner, uint64_t until_ms, struct buf *out);
 
 /* If this log owns the name, mark it as committed until a Unix time. */
 enum store_result name_owner_mark_committed(struct store *s, const struct name_owner *owner,

@@ -151,7 +151,7 @@ overtake()
 
 @test "names: a call with --store loses a name that a log claims at the same moment" {
 	overtake STOP_BEFORE=pg_prepared_xact "--log A --store $store_url" '--log B'
-	run -66 tpc-coord outcome --store "$store_url" paid
+	run -120 tpc-coord outcome --store "$store_url" paid
 }
 
 @test "names: a log loses a name that a call with --store claims at the same moment" {

@@ -250,3 +250,172 @@ check_recovery()
 	expect 0 recover --log B
 	assert_output_is $'early\taborted\t-'
 }
+
+# The name "retried" belongs to an aborted attempt in the backup, and "moved" to the claim of one.
+check_write_back()
+{
+	local name
+
+	any_store_start "$1"
+	crash_before 'PREPARE TRANS' retried C
+	DIE_BEFORE='PREPARE TRANS' LD_PRELOAD=$PWD/die_at.so \
+		run -137 tpc-coord run --log D --id moved plan
+	back_up
+	expect 0 recover --log C
+	tpc-coord recover --log D
+	for name in retried moved stored; do
+		expect 0 run --log A --id "$name" plan
+	done
+	tpc-coord run --log A --id logged plan
+	tpc-coord run --log A plan
+	restore
+
+	run_tool tpc-coord recover --log A
+	assert_stderr_has 'written back to the store: 4'
+	run_tool tpc-coord recover --log A
+	assert_status 0
+	[[ $stderr != *'written back'* ]]
+	paxosctl accept-loss -t 60s
+	for name in retried moved stored; do
+		expect 0 run --log B --id "$name" plan
+		expect 0 outcome "$name"
+		run -122 tpc-coord run --log D --id "$name" plan
+	done
+	run -122 tpc-coord run --log B --id logged plan
+	expect 122 run --log B --id logged plan
+	tpc-coord run --log A --id logged plan
+	has 5 5 0
+}
+
+# bats test_tags=ci
+@test "store loss: recovery gives committed names back to paxosd, also those of aborted attempts" {
+	check_write_back paxosd
+}
+
+@test "store loss: recovery gives committed names back to PostgreSQL" {
+	check_write_back postgres
+}
+
+@test "store loss: recovery gives committed names back to Redis" {
+	check_write_back redis
+}
+
+# bats test_tags=ci
+@test "store loss: names come back from the archive, unless they are expired or of another namespace" {
+	any_store_start redis
+	back_up
+	OLD_CLOCK=$PWD/old LD_PRELOAD=$PWD/old_clock.so \
+		expect 0 run --log A --keep-for 1m --id expired plan
+	expect 0 run --log A --id archived plan
+	tpc-coord run --log A --store "$HOLDFAST_STORE?namespace=staging" --id staged plan
+	mkdir papers
+	large_plan "$PWD/papers" >large
+	until compgen -G 'A/0/archive.*'; do
+		tpc-coord run --log A large
+	done
+	restore
+	run_tool tpc-coord recover --log A
+	assert_status 0
+	assert_stderr_has 'written back to the store: 1'
+	expect 0 outcome archived
+	run -1 paxosctl get -t 60s --prefix holdfast/tpc/participant/
+
+	truncate -s 0 A/0/archive.*
+	run_tool tpc-coord recover --log A
+	assert_status 65
+	assert_stderr_has 'cannot write all names of A/0 back'
+}
+
+# bats test_tags=ci
+@test "store loss: an unfinished commit comes back as the claim of its log, not as a success" {
+	any_store_start redis
+	back_up
+	pg 'create role late login; grant all on credit to late'
+	printf '%s\n\tinsert into %s values (1)\n' \
+		"a $pg_address" debit "b $pg_address user=late" credit >plan
+	allow_participants "$pg_address user=late"
+	crash_before 'COMMIT PREPARED' waiting
+	pg 'alter role late nologin'
+	expect 75 recover --log A
+	restore
+	expect 120 recover --log A
+	assert_stderr_has 'written back to the store: 1'
+	paxosctl accept-loss -t 60s
+	expect 122 run --log B --id waiting plan
+	expect 120 outcome waiting
+	has 1 0 1
+	pg 'alter role late login'
+	expect 0 recover --log A
+	expect 0 run --log A --id waiting plan
+	expect 122 run --log B --id waiting plan
+	has 1 1 0
+}
+
+# bats test_tags=ci
+@test "store loss: a host without a list of participants writes back, and needs no store otherwise" {
+	any_store_start redis
+	back_up
+	tpc-coord run --log A --id logged plan
+	rm "$XDG_CONFIG_HOME/holdfast/tpc-coord-participants.conf"
+	restore
+	tpc-coord recover --log A
+	paxosctl accept-loss -t 60s
+	run -122 tpc-coord run --log B --id logged plan
+	any_store_kill
+	run_tool tpc-coord recover --log A
+	assert_status 0
+	assert_stderr_has 'cannot check whether the store has lost writes'
+	has 1 1 0
+}
+
+# bats test_tags=ci
+@test "store loss: recovery names a branch that is newer than the backup, and leaves it prepared" {
+	any_store_start redis
+	back_up
+	crash_before 'COMMIT PREPARED' torn
+	rm -r A
+	pg "commit prepared '$(prepared | head -n 1)'"
+	restore
+	expect 120 recover --log B
+	assert_stderr_has "$(prepared): the branch is prepared"
+	[[ $stderr != *abort* && $stderr != *roll* ]]
+	has 1 0 1
+	tpc-coord resolve --at "$pg_address" --reason 'the debit is committed' "$(prepared)" commit
+	expect 0 recover --log B
+
+	allow_participants "pg:host=$PWD/down"
+	expect 75 recover --log B
+	paxosctl accept-loss -t 60s
+	expect 0 recover --log B
+}
+
+# bats test_tags=ci
+@test "store loss: outcome calls a name unknown only if the store confirms that" {
+	local log name
+
+	any_store_start redis
+	back_up
+	tpc-coord run --log B plan
+	crash_before 'PREPARE TRANS' logged C
+	expect 0 recover --log C
+	tpc-coord run --log A --id logged plan
+	expect 0 run --log A --id stored plan
+	for log in B missing; do
+		for name in logged stored; do
+			run_tool tpc-coord outcome --log "$log" "$name"
+			assert_status 120
+			assert_stderr_has 'the name belongs to'
+		done
+		run -66 tpc-coord outcome --log "$log" free
+		HOLDFAST_STORE=local: run -66 tpc-coord outcome --log "$log" logged
+	done
+	run -120 tpc-coord outcome --log C logged
+	expect 120 outcome logged
+	expect 66 outcome free
+	restore
+	run -69 tpc-coord outcome --log B logged
+	run -69 tpc-coord outcome --log missing free
+	any_store_kill
+	run -69 tpc-coord outcome --log B free
+	tpc-coord outcome --log A logged
+}

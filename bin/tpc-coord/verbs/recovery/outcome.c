@@ -2,6 +2,8 @@
  * tpc-coord outcome: looks up a transaction by its name, and prints its outcome. It does not need
  * the transaction's plan, and changes nothing.
  */
+#include <errno.h>
+
 #include "base/mem.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -53,17 +55,18 @@ static enum exit_code report_from_store(const struct outcome_config *c, const ch
 		logged != NULL && txn_entry_may_have_expired(logged, clock_wall_ms());
 	struct stored_transaction *t;
 	struct store_view view;
-	enum exit_code code = store_view_open(&view, url, c->tls);
+	enum exit_code code = store_view_open(&view, url, c->tls), holder_code = EXIT_YES;
 
 	if (code == EXIT_YES)
 		code = store_view_find(&view, gid, &t);
 	/* The store may have lost the decision, or even the name. */
 	if (code == EXIT_YES && !t->record.is_decided && log_has_commit)
 		code = EXIT_NO_INPUT;
-	else if (code == EXIT_NO_INPUT && !log_has_commit &&
-		 decision_check_names_complete(view.store, &view.err) != STORE_DONE)
-		code = EXIT_UNAVAILABLE;
-	if (code == EXIT_YES)
+	else if (code == EXIT_NO_INPUT && !log_has_commit)
+		holder_code = name_claim_check_free(view.store, gid);
+	if (holder_code != EXIT_YES)
+		code = holder_code;
+	else if (code == EXIT_YES)
 		code = store_query_report(span_str(gid), &t->record, c->is_json, out);
 	else if (code == EXIT_NO_INPUT && log_has_outcome)
 		code = report_last_attempt(c, gid, logged, out);
@@ -100,18 +103,19 @@ static enum exit_code report_from_log(const struct outcome_config *c, const char
 {
 	struct log_match match = { .log = NULL };
 	struct log_directory directory;
-	enum exit_code code = EXIT_NO_INPUT;
+	enum exit_code code = EXIT_YES;
 	struct err err;
 	int r = log_directory_init_existing(&directory, c->log, &err);
 
 	if (r == 0)
 		r = log_directory_find(&directory, gid, LOG_DIRECTORY_ANY, &match, &err);
-	if (r < 0)
-		code = log_directory_fail(r, &err);
-	else if (match.entry == NULL)
-		log_error("%s: no such transaction in %s", gid, directory.dir);
-	else
-		code = report_entry(c, match.entry, gid, out);
+	if (r == 0 && match.entry == NULL)
+		r = err_set(&err, -ENOENT, "%s: no such transaction in %s", gid, directory.dir);
+	/* Another host may have used a name that is unknown here, even if this one has no log. */
+	if (r < 0 && log_directory_exit_code(r) == EXIT_NO_INPUT)
+		code = name_claim_check_free(NULL, gid);
+	if (code == EXIT_YES)
+		code = r < 0 ? log_directory_fail(r, &err) : report_entry(c, match.entry, gid, out);
 	decision_log_close(match.log);
 	log_directory_release(&directory);
 	return code;

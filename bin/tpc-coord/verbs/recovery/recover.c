@@ -15,6 +15,7 @@
 #include "os/log.h"
 #include "bin/tpc-coord/log/log_directory.h"
 #include "bin/tpc-coord/verbs/daemon_common.h"
+#include "bin/tpc-coord/verbs/recovery/loss_repair.h"
 #include "bin/tpc-coord/verbs/recovery/recover_pass.h"
 #include "bin/tpc-coord/verbs/recovery/recover_service.h"
 #include "bin/tpc-coord/verbs/report.h"
@@ -89,6 +90,8 @@ static enum exit_code recover(struct daemon_settings *settings, struct tls_expir
 
 		hangup_unblock(); /* this is no daemon, so SIGHUP is not a request to reload */
 		code = recover_run_pass(&pass);
+		if (!pass.state.is_interrupted)
+			code = exit_worse(code, loss_repair_run(&pass));
 		warn_not_due(&pass.state, pass.store);
 		/* Some transactions of other hosts are not overdue yet, and need a later pass. */
 		if (code == EXIT_YES && pass.state.not_due > 0)
