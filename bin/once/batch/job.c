@@ -410,13 +410,18 @@ static bool may_collect_results(enum batch_sink sink)
 	return sink == SINK_NEW_OUTPUT ? !output_is_log() : sink != SINK_DIRECTORY;
 }
 
+static bool is_stored_whole(const struct item_job *job)
+{
+	return (job->call.run.record.cut & REQUEST_OUT_CUT) == 0;
+}
+
 /* Note what has become of the standard output of a success. A signal may have cut it off. */
 static void note_delivery(const struct item_job *job, bool is_cut_off)
 {
 	const enum batch_sink sink = job->pool->places.output->sink;
 	struct batch_item *item = job->item;
 
-	item->is_cut = (job->call.run.record.cut & REQUEST_OUT_CUT) != 0;
+	item->is_cut = !is_stored_whole(job);
 	if (job->spool.write_error == -EEXIST)
 		item->delivery = DELIVERY_BLOCKED;
 	else if (job->spool.hold_error < 0 || job->spool.write_error < 0 ||
@@ -463,6 +468,10 @@ static bool deliver(struct item_job *job)
 	}
 	pool->printer = NULL;
 	item_place_log_messages(&job->place);
+	/* A reader may leave early, as head(1) does, but no result may be lost because of that. */
+	if (spool->has_lost_reader && pool->places.output->sink == SINK_DATA &&
+	    !is_stored_whole(job))
+		spool->write_error = -EPIPE;
 	if (spool->hold_error < 0 || spool->write_error < 0)
 		job_pool_fail(pool, report_undelivered(job->command.name, spool));
 	if (has_succeeded(job))

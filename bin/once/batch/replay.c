@@ -211,6 +211,14 @@ static size_t count_pending(struct replay *r)
 	return count;
 }
 
+/* The replay has ended early, but the status must not depend on how far it has come. */
+static void note_cut_items(const struct item_list *list)
+{
+	for (struct batch_item *item = list->items; item < list->items + list->count; item++)
+		if (is_pending(item) && item->is_cut)
+			item->delivery = DELIVERY_LOST;
+}
+
 enum exit_code replay_items(const struct batch_survey *s, struct batch_output *output)
 {
 	struct replay r = { .survey = s,
@@ -234,6 +242,8 @@ enum exit_code replay_items(const struct batch_survey *s, struct batch_output *o
 			code = read_one(&r, &s->list->items[i]);
 	write_pending(&r);
 	buf_release(&r.pending);
+	if (r.error == -EPIPE)
+		note_cut_items(s->list);
 	if (r.error == 0 || r.error == -EPIPE) /* as after head(1) */
 		return code;
 	return command_report_errno(output->sink == SINK_DIRECTORY ? r.failed_path : run->key,

@@ -141,6 +141,8 @@ static bool deliver_stream(struct spool *s, int stream, int fd)
 	shared_writer_release(&writer);
 	if (n < 0)
 		held->sent = held->size;
+	if (n == -EPIPE && fd == STDOUT_FILENO)
+		s->has_lost_reader = true;
 	if (n < 0 && n != -EPIPE && s->write_error == 0)
 		s->write_error = (int)n;
 	return held->sent == held->size;

@@ -22,6 +22,7 @@ struct spool_stream {
 
 struct spool {
 	int hold_error, write_error; /* the first negative errno of each kind, or 0 */
+	bool has_lost_reader; /* of our standard output */
 	struct spool_stream streams[2]; /* private */
 };
 
@@ -37,7 +38,7 @@ void spool_unpack(struct spool *s, const struct process_packet *p, struct span *
 /*
  * Write the next part of the output: standard output to out_fd, and then standard error to our own.
  * Return the descriptor that must become writable before the next call, or -1 if all is written.
- * Output whose reader has left is discarded without an error.
+ * Output whose reader has left is discarded without an error; see has_lost_reader.
  */
 int spool_deliver(struct spool *s, int out_fd);
 

@@ -285,6 +285,21 @@ static void give_hint(const struct once_batch *b)
 		log_hint("for further items, %s; for a new batch, use --output-dir", repeat);
 }
 
+/* Name every done item whose standard output this call could not deliver. */
+static void report_missing_output(const struct once_batch *b)
+{
+	const struct item_list *list = b->survey.list;
+
+	for (const struct batch_item *item = list->items; item < list->items + list->count;
+	     item++) {
+		if (item->state != ITEM_DONE)
+			continue;
+		if (item->delivery == DELIVERY_FAILED || item->delivery == DELIVERY_LOST)
+			log_error("%s%s: done, but its output is missing",
+				  b->survey.template->call->run.key, item->name);
+	}
+}
+
 /* Report the done items whose standard output the store lacks in part. */
 static void report_cut_output(const struct once_batch *b)
 {
@@ -310,6 +325,7 @@ void each_report_end(const struct once_batch *b, enum exit_code code)
 	if (b->stop == BATCH_TOO_MANY_FAILURES && b->survey.list->state_counts[ITEM_NEW] > 0)
 		log_error("%s: stopped after %zu %s", name_of(b), (size_t)b->failures_max,
 			  b->failures_max == 1 ? "failure" : "failures in a row");
+	report_missing_output(b);
 	report_cut_output(b);
 	if (code != EXIT_YES || !b->survey.template->call->is_quiet)
 		report_summary(b);

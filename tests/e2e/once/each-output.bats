@@ -55,6 +55,65 @@ load ../../lib/batch
 	grep '^hint: an item is done, but its output is lost' errors
 }
 
+# without_reader COMMAND...: run a command whose standard output is a pipe that has no reader.
+without_reader()
+{
+	perl -e 'pipe my $in, my $out or die; open STDOUT, ">&", $out or die; exec @ARGV' -- "$@"
+}
+
+@test "lost reader: the first output that is not stored whole stops the batch, and stays done" {
+	printf '%s\n' a b too-long c >items
+	run -74 without_reader once each --max-out 5 b -- echo <items
+	assert_output_has 'b/too-long: done, but its output is missing'
+	assert_output_has 'once forget b/too-long'
+	items_are a:done b:done too-long:done
+	API_TOKEN=t0ken-1234567 run -74 without_reader once each c -c 'echo "$1 $API_TOKEN"' <items
+	assert_output_has '3 not started'
+}
+
+@test "lost reader: a log stops nothing, and neither does output that is stored" {
+	seq 1001 1003 >items
+	without_reader sh -c 'once each --max-out 1 one -- echo 2>&1' <items
+	without_reader sh -c 'once each -j 2 --max-out 1 two -- echo 2>&1' <items
+	without_reader sh -c 'once each --max-out 1 errors -c "echo \$1; echo \$1 >&2" 2>&1 >out' \
+		<items
+	cmp out items
+	without_reader once each stored -- echo <items
+	once each stored -- echo <items | cmp - items
+}
+
+@test "lost reader: a batch outlasts its terminal" {
+	touch a.hold
+	printf '%s\n' a b c >items
+	echo 'once each -j 2 --max-out 1 b -c "act a; echo \$1" <items; echo $? >status' >work
+	script -qec 'trap "" HUP; setsid sh work & await test -s a.held' /dev/null </dev/null 3>&-
+	rm a.hold
+	wait_until 60 test -s status
+	assert_file_is status 0
+}
+
+@test "missing output: a call names every such item, even if its reader has left" {
+	local batch=(b -c 'if (($1 > 1)); then echo "$1"; else seq 20000; fi')
+
+	once each "${batch[@]}" <<<1 >/dev/null
+	seq 2 50 | once each --max-out 1 "${batch[@]}" >/dev/null
+	seq -f 'once: b/%g: done, but its output is missing' 2 50 >expected
+	seq 50 >items
+	run_tool once each "${batch[@]}" <items
+	assert_status 74
+	grep 'is missing' <<<"$stderr" | cmp - expected
+	run -74 without_reader once each "${batch[@]}" <items
+	grep 'is missing' <<<"$output" | cmp - expected
+}
+
+@test "background process: one that still holds the output leaves its item done, with status 0" {
+	touch service.hold
+	assert_equal "$(once each b -c 'act "$1" & echo started' <<<service 2>errors 3>&-)" started
+	grep 'a background process still holds' errors
+	grep '1 of 1 done' errors
+	once each b -c 'act "$1" & echo started' <<<service
+}
+
 @test "standard error: a success keeps its last 4K, and a failure keeps more" {
 	printf '%s\n' true false | once each b -c 'seq 10000 >&2; "$1"' 2>errors && false
 	assert_equal "$(grep -c '^1$' errors)" 2
