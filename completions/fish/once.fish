@@ -41,7 +41,7 @@ complete -c once -n '__once_types run -ge 0' -s n -l no-wait -d 'do not wait eve
 complete -c once -n '__once_types run -ge 0' -l slot -x -a 'day week month' -d 'run once per local day, week or month, or per fixed period such as 1h'
 complete -c once -n '__once_types run -ge 0' -l keep -x -a 'ok always' -d 'results to replay: ok (status 0, the default), a STATUS besides 0, or always'
 complete -c once -n '__once_types run -ge 0' -l match -x -d 'text that must match the first call\'s, in addition to the command'
-complete -c once -n '__once_types run -ge 0' -l diverge -x -d 'let a variable (NAME=), or a runbook\'s steps or directory (PWD=), differ from earlier calls'
+complete -c once -n '__once_types run -ge 0' -l diverge -x -d 'let the command (\'*\'), a variable (NAME=) or a runbook\'s steps differ from earlier calls'
 complete -c once -n '__once_types run -ge 0' -l no-sync -d 'do not flush the file systems before storing results; all steps inherit this'
 complete -c once -n '__once_types run -ge 0' -s q -l quiet -d 'report only failures, and neither replays nor the progress of steps'
 complete -c once -n '__once_types run -ge 0' -s Q -l silent -d 'like --quiet, and print the command\'s log only if it fails'

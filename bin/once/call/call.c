@@ -19,7 +19,8 @@
  *   without any file. A terminal, /dev/null and a pipe are all alike.
  * - A later call runs, waits or replays only if it agrees with every attempt since then. Otherwise,
  *   it exits with status 122.
- * - --diverge NAME= excuses that variable in that call. It never lets a later call pass.
+ * - --diverge NAME= excuses that variable in that call. It never lets a later call pass. Nor does
+ *   --diverge '*', which excuses only the command line of a key without steps.
  */
 #include "bin/once/call/call.h"
 
@@ -70,8 +71,8 @@ static bool is_other_command(const struct once_call *call)
 
 	if (r->print == call->print)
 		return false;
-	if (!r->has_steps)
-		return true;
+	if (!r->has_steps) /* in a runbook, the patterns name steps */
+		return !once_run_exempts_key(&call->run);
 	return h->print != call->print && !(may_diverge && h->base_print == call->base_print);
 }
 
@@ -169,15 +170,16 @@ static bool binds_input(const struct once_call *call)
 {
 	const struct request_record *r = &call->run.record;
 
-	/* The input of --stdin is part of the fingerprint. That of a slot may differ by host. */
-	return call->has_own_input && !call->options->reads_input && !r->has_steps &&
-	       r->base_size == 0;
+	if (!call->has_own_input || r->has_steps)
+		return false;
+	return r->base_size == 0 ||
+	       call->options->reads_input; /* a slot's file may differ by host */
 }
 
 void once_call_bind_input(struct once_call *call)
 {
-	/* An item gets no input. Empty input with --stdin has the fingerprint of a plain call. */
-	call->run.record.lacks_file = !call->has_own_input || call->options->reads_input;
+	/* An item of a batch gets no input. */
+	call->run.record.lacks_file = !call->has_own_input;
 	if (binds_input(call))
 		key_variables_add_input(&call->run);
 }
@@ -242,6 +244,8 @@ static bool variables_agree(struct once_call *call)
 
 	if (!key_variables_agree(run, buf_span(&call->variables), &call->conflict))
 		return false;
+	if (call->options->reads_input && run->record.print == call->print)
+		return true; /* the fingerprint includes the input of --stdin */
 	return !binds_input(call) || key_variables_agree_on_input(run, &call->conflict);
 }
 

@@ -90,6 +90,11 @@ static bool is_exempt(const struct once_run *run, const char *name, struct span 
 	return false;
 }
 
+bool once_run_exempts_key(const struct once_run *run)
+{
+	return is_exempt(run, run->key, SPAN_LITERAL(""));
+}
+
 uint32_t once_run_add(struct once_run *run, struct span path)
 {
 	const char *slash = memrchr(path.data, '/', path.len);

@@ -79,6 +79,9 @@ const struct step_variable *once_run_find_variable(const struct once_run *run, u
 /* Return the recorded steps in the order of the script, followed by RUNBOOK_SCRIPT. */
 const uint32_t *once_run_in_order(struct once_run *run);
 
+/* Return whether a pattern of --diverge, such as '*', matches the key itself. */
+bool once_run_exempts_key(const struct once_run *run);
+
 /* Return whether --diverge exempts a variable. PWD also stands for the directory. */
 bool once_run_exempts_variable(const struct once_run *run, struct span name);
 

@@ -197,7 +197,8 @@ static const char *reuse_hint(struct once_call *call)
 			"the crashed run may have had an effect; for other work, choose another "
 			"key; to correct the command, reverse any partial work and run: ",
 			hint_for_forget(&call->run, RUNBOOK_SCRIPT), "");
-	return "repeat the first call exactly, or choose another key for other work";
+	return "for other work, choose another key; for the same work, repeat the first call "
+	       "exactly, or accept the change with --diverge '*'";
 }
 
 /* Explain that the key belongs to another command, and return the exit status. */

@@ -225,7 +225,7 @@ static const struct opt run_options[] = {
 		 .choices = (const char *const[]){ "ok", "always", NULL }),
 	MATCH_OPTION(run_config),
 	OPT_TEXTS("diverge", 0, run_config, exemptions, "PATTERN",
-		  "let a variable (NAME=), or a runbook's steps or directory (PWD=), differ from "
+		  "let the command ('*'), a variable (NAME=) or a runbook's steps differ from "
 		  "earlier calls"),
 	OPT_FLAG("no-sync", 0, run_config, skips_flush,
 		 "do not flush the file systems before storing results; all steps inherit this"),

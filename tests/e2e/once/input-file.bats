@@ -93,7 +93,7 @@ setup()
 	once --stdin saved -- cat </dev/null
 	for key in null pipe saved; do
 		run -122 once "$key" -- cat <a.sql
-		assert_output_has 'ran without a file as standard input'
+		[ "$key" = saved ] || assert_output_has 'ran without a file as standard input'
 		once "$key" -- cat </dev/null
 		once "$key" -- cat < <(:)
 		once "$key" -- cat <empty

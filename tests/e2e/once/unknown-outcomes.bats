@@ -43,7 +43,7 @@ load ../../lib/runbook
 }
 
 @test "status 124: --retries does not repeat a key, a step or an item that has timed out" {
-	local retries=(--retries 2 --retry-delay 0) pay=(-c 'act pay; exit 124') text
+	local retries=(--retries 2 --retry-delay 0) pay=(-- sh -c 'act pay; exit 124') text
 
 	for text in '' --retry-if-output=refused; do
 		run -124 once "${retries[@]}" $text r "${pay[@]}" </dev/null
