@@ -35,7 +35,8 @@ enum {
 	SHORT_COMMAND_MS = 5,
 	ROUND_PAUSE_MS = 20, /* between reads of the items that run elsewhere; it doubles */
 	ROUND_PAUSE_MS_MAX = 1000,
-	JOBS_WITHIN_FD_LIMIT = 100
+	FDS_PER_JOB = 3, /* the socket of its place, and the two files of its spool */
+	FDS_OF_BATCH = 24 /* for the standard streams, the store, the signals and the flush */
 };
 
 /* The rounds through the list. The last one is repeated. */
@@ -465,13 +466,30 @@ static void run_loop(struct batch_loop *l)
 	}
 }
 
+/* Raise the limit of open files, and reduce the number of jobs to what that limit serves. */
+static void fit_jobs(struct once_batch *b, struct item_place_setup *places)
+{
+	const uint64_t used_count = FDS_OF_BATCH + places->kept_count;
+	struct rlimit files;
+	uint64_t count_max;
+
+	(void)getrlimit(RLIMIT_NOFILE, &places->open_files); /* cannot fail */
+	fd_raise_limit();
+	(void)getrlimit(RLIMIT_NOFILE, &files);
+	count_max = (num_max(files.rlim_cur, used_count + FDS_PER_JOB) - used_count) / FDS_PER_JOB;
+	if (num_min(b->job_count, b->due_count) > count_max)
+		log_warning_hint(
+			LOG_TEXT("the limit on open files allows only %zu item%s at a time",
+				 (size_t)count_max, num_plural(count_max)),
+			"raise the hard limit (ulimit -Hn), or lower -j");
+	b->job_count = num_min(b->job_count, count_max);
+}
+
 /* Create the jobs, run the loop, and wait for the exit of the places. */
 static void run_jobs(struct batch_loop *l)
 {
 	const size_t job_count = l->batch->job_count;
 
-	if (job_count > JOBS_WITHIN_FD_LIMIT)
-		fd_raise_limit();
 	l->jobs = mem_zalloc(job_count, sizeof(l->jobs[0]));
 	l->events = mem_zalloc(EVENT_FIRST_JOB + job_count, sizeof(l->events[0]));
 	for (size_t i = 0; i < job_count; i++)
@@ -554,8 +572,10 @@ static enum exit_code run_due_items(struct once_batch *b)
 		r = item_place_setup_open(&l.pool.places);
 	if (r < 0)
 		code = command_report_errno(call->run.key, "cannot start a process", r);
-	if (code == EXIT_YES)
+	if (code == EXIT_YES) {
+		fit_jobs(b, &l.pool.places);
 		code = run_with_signals(&l);
+	}
 	item_place_setup_close(&l.pool.places);
 	flush_baseline_release(&l.pool.baseline);
 	batch_session_close(&l.pool.session);

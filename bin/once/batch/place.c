@@ -266,7 +266,13 @@ static void choose_signals(void)
 		_exit(1);
 	detach(setup, socket);
 	spool_init(&w.spool);
+	/*
+	 * Only the supervisor and its commands get the caller's limit. The limit of a place also
+	 * bounds the descriptors that all places together have sent and the batch has not received.
+	 */
+	(void)setrlimit(RLIMIT_NOFILE, &setup->open_files); /* lowering cannot fail */
 	w.open_error = recorded_run_open_lasting(&w.run, socket, &w.open_cause);
+	fd_raise_limit();
 	choose_signals();
 	log_redirect(send_message, &w);
 	while (packet_receive(socket, &order))

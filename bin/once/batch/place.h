@@ -10,6 +10,8 @@
 #ifndef ONCE_BATCH_PLACE_H
 #define ONCE_BATCH_PLACE_H
 
+#include <sys/resource.h>
+
 #include "bin/once/batch/replay.h"
 #include "bin/once/batch/spool.h"
 #include "bin/once/command/command.h"
@@ -22,9 +24,10 @@ struct item_place_setup {
 	int liveness_fd; /* as in struct recorded_run */
 	bool hides_user;
 	bool is_live; /* write the output at once, and leave the spool empty; for a single place */
+	struct rlimit open_files; /* for the commands; set it before the first start */
+	size_t kept_count; /* result: the length of kept_fds */
 	/* private */
 	int *kept_fds; /* a place's own descriptors, and what a command inherits */
-	size_t kept_count;
 	struct place_screen *screen;
 };
 

@@ -75,6 +75,46 @@ load ../../lib/batch
 	items_are a:done
 }
 
+# --- The limit on open files.
+
+@test "each: a -j that the hard limit cannot serve runs fewer items at once, and warns" {
+	seq 40 >items
+	run -0 timeout -s KILL 60 prlimit --nofile=40 once each -j 40 b -- true <items
+	assert_output_has 'the limit on open files allows only'
+	assert_output_has '40 of 40 done'
+	seq 41 >items
+	run -0 prlimit --nofile=40 once each -q -j 40 b -- true <items
+	assert_output_is ''
+}
+
+@test "each: a batch raises its own limit, and its commands keep the caller's" {
+	local jobs
+
+	for jobs in 2 101; do
+		seq "$jobs" >items
+		run -0 prlimit --nofile=40:400 once each -q -j "$jobs" "b$jobs" \
+			-c 'echo $(ulimit -Sn) $(ulimit -Hn) # $1' <items
+		assert_equal "$(sort -u <<<"$output")" '40 400'
+	done
+}
+
+@test "each: near the limit, a slow reader loses no output" {
+	local limit
+
+	seq 20 >items
+	mkfifo pipe
+	for limit in 48:48 32:100; do
+		prlimit --nofile="$limit" once each -j 20 --max-out 0 "b$limit" \
+			-c 'head -c 99999 /dev/zero | tee /dev/stderr # $1' <items >pipe 2>errors 3>&- &
+		{
+			wait_until 60 sh -c 'once list "$0" | cut -f 2 | uniq | paste -s | grep -qx done' \
+				"b$limit/"
+			assert_equal "$(wc -c)" $((20 * 99999))
+		} <pipe
+		assert_job_status $! 0
+	done
+}
+
 # --- Retries.
 
 @test "each: --retries repeats a crashed item only with --on-crash rerun" {
