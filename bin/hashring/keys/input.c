@@ -31,6 +31,7 @@ struct input_context {
 	void *arg;
 	struct buf joined; /* the lines so far of a CSV record that spans several */
 	uint64_t joined_number; /* the first line of that record; 0 if there is none */
+	bool has_nul, has_newline; /* with -0: the input has had this byte, up to its first NUL */
 };
 
 static bool is_skipped(struct span record, char needed_separator)
@@ -122,6 +123,24 @@ static enum exit_code pass_csv(struct input_context *input, struct span *lines, 
 	return pass_batch(input, &lines[first], count - first, input->stream.lines.number + first);
 }
 
+static void note_terminators(struct input_context *input, struct span block)
+{
+	if (!input->choice->is_zero || input->has_nul)
+		return;
+	input->has_nul = span_find(block, '\0') < block.len;
+	input->has_newline |= span_find(block, '\n') < block.len;
+}
+
+/* Log an error and return true if -0 would take all lines of the input for one record. */
+static bool refuse_lines(const struct input_context *input)
+{
+	if (input->has_nul || !input->has_newline)
+		return false;
+	log_error_hint(LOG_TEXT("%s: it has a newline, but no NUL", input->name),
+		       "omit -0, or end each record with NUL, as find -print0 does");
+	return true;
+}
+
 static enum exit_code pass_records(struct input_context *input)
 {
 	bool is_csv = input->choice->csv_separator != '\0' && !input->choice->is_zero;
@@ -133,7 +152,8 @@ static enum exit_code pass_records(struct input_context *input)
 		int count = text_stream_batch(&input->stream, lines, INPUT_BATCH, &err);
 
 		if (count < 0) {
-			log_error_cause(&err, "%s", input->name);
+			if (!refuse_lines(input)) /* that would explain an overlong record */
+				log_error_cause(&err, "%s", input->name);
 			return EXIT_MALFORMED;
 		}
 		if (count == 0)
@@ -163,8 +183,12 @@ static enum exit_code read_records(struct input_context *input, struct out *out)
 		bytes_read = fd_read(input->fd, room, room_size);
 		if (bytes_read < 0)
 			break;
+		note_terminators(input, span_of(room, (size_t)bytes_read));
 		text_stream_fed(&input->stream, (size_t)bytes_read);
-		code = pass_records(input);
+		if (bytes_read == 0 && refuse_lines(input))
+			code = EXIT_MALFORMED;
+		else
+			code = pass_records(input);
 		/*
 		 * A short read means that the input has paused. Flush, because the writer may be
 		 * waiting for the results.

@@ -76,43 +76,26 @@ static int cut_csv_field(struct key_reader *reader, struct span record, size_t i
 	return 1;
 }
 
-/* Return the usual separator that a record has instead of the chosen one, or '\0'. */
-static char find_other_separator(struct span record, char chosen)
-{
-	static const char usual[] = "\t,;";
-	struct span rest = record, field;
-	const bool is_quoted = csv_is_separator(chosen) && record.data[0] == '"' &&
-			       csv_cut(&rest, chosen, &field) > 0;
-
-	if (is_quoted || strchr(usual, chosen) == NULL || span_find(record, chosen) < record.len)
-		return '\0';
-	for (const char *other = usual; *other != '\0'; other++)
-		if (span_find(record, *other) < record.len)
-			return *other;
-	return '\0';
-}
-
 /*
- * Log an error and return false if the first record that is not blank has the wrong separator. Its
+ * Log an error and return false if the first record that is not blank lacks the separator. Its
  * first field would be the whole record.
  */
 static bool check_separator(struct key_reader *reader, const struct span *records, size_t count,
 			    uint64_t first_line)
 {
-	for (size_t i = 0; i < count && !reader->has_checked_separator; i++) {
-		char other;
+	const char separator = reader->choice->separator;
 
+	for (size_t i = 0; i < count && !reader->has_checked_separator; i++) {
 		if (span_trim(records[i]).len == 0)
 			continue;
 		reader->has_checked_separator = true;
-		other = find_other_separator(records[i], reader->choice->separator);
-		if (other == '\0')
+		if (span_find(records[i], separator) < records[i].len)
 			break;
-		log_error_hint(LOG_TEXT("input line %llu: the fields are separated by %s",
-					(unsigned long long)(first_line + i),
-					other == '\t' ? "tabs" : LOG_TEXT("'%c'", other)),
-			       "%s; to hash whole lines, omit -k",
-			       other == '\t' ? "omit -t" : LOG_TEXT("use -t '%c'", other));
+		log_error_hint(
+			LOG_TEXT("input line %llu: it has no %s, which separates the fields",
+				 (unsigned long long)(first_line + i),
+				 separator == '\t' ? "tab" : LOG_TEXT("'%c'", separator)),
+			"name the separator with -t, as in -t , or -t '|' (default: tab); to hash whole lines, omit -k");
 		return false;
 	}
 	return true;

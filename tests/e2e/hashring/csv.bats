@@ -53,7 +53,7 @@ setup() {
 	assert_equal "$(cat n1.csv)" kept
 	run -65 hashring map --ring ring -t , -k 2 <<<$'1,a\n"2"x,b'
 	assert_output_has 'input line 2: field 2 is unclear'
-	run -65 hashring map --ring ring -0 -t , -k 1 < <(printf '"a\0b"\0')
+	run -65 hashring map --ring ring -0 -t , -k 1 < <(printf '"a,\0b"\0')
 }
 
 @test "hashring: a quote is an ordinary character inside a field, and with other separators" {
@@ -64,25 +64,25 @@ setup() {
 	assert_equal "$(seq -f '%g,"a \"b\" c"' 50 | nodes -t , -k 1)" "$(seq 50 | nodes)"
 }
 
-@test "hashring: -k refuses a first record that has only another separator" {
-	local verb
+@test "hashring: -k refuses a first record that lacks the separator" {
+	local verb row
 
 	for verb in map 'grep n1' 'split -o %n'; do
-		# shellcheck disable=SC2086 # a verb with its operands
-		run -65 hashring $verb --ring ring -k 1 <<<$'\nanna,17\nanna,18'
-		assert_output_has "input line 2: the fields are separated by ','"
-		assert_output_has "use -t ','"
+		for row in anna,17 'anna|17' 'anna:17' 'anna 17' anna; do
+			# shellcheck disable=SC2086 # a verb with its operands
+			run -65 hashring $verb --ring ring -k 1 <<<$'\n'"$row"$'\nanna\t18'
+			assert_output_has 'input line 2: it has no tab'
+			assert_output_has 'with -t'
+		done
 	done
 	run -65 hashring map --ring ring -k 1 <<<$'  \n\t\nanna,17'
-	assert_output_has "input line 3: the fields are separated by ','"
-	run -65 hashring map --ring ring -t , -k 1 <<<'anna;17'
+	assert_output_has 'input line 3: it has no tab'
+	run -65 hashring map --ring ring -t : -k 1 <<<'anna;17'
 	run -65 hashring map --ring ring -t ';' -k 2 <<<$'anna\t17'
-	assert_output_has 'separated by tabs'
-	# Other separators are data beside the right one, in quotes, and after the first record.
-	hashring map --ring ring -k 1 <<<$'Smith, Anna\t17'
-	hashring map --ring ring -t , -k 1 <<<'"a;b"'
-	hashring map --ring ring -k 1 <<<$'anna\nSmith, Anna'
-	hashring map --ring ring -t : -k 1 <<<'a,b'
+	assert_output_has "it has no ';'"
+	# Other separators are data beside the right one, and a later record may have one field.
+	assert_equal "$(hashring map -n --ring ring -k 1 <<<$'Smith, Anna\t17\nSmith, Anna')" \
+		"$(hashring map -n --ring ring <<<$'Smith, Anna\nSmith, Anna')"
 }
 
 @test "hashring: an empty line is skipped only if it lacks the key field" {
@@ -90,7 +90,7 @@ setup() {
 	printf '\n1,a\n\r\n\n2,"b\n\nc"\n3,d\n\n' >spaced
 	hashring map --ring ring -t , -k 2 spaced |
 		cmp - <(hashring map --ring ring -t , -k 2 clean)
-	assert_equal "$(hashring map -n -N only -k 1 <<<$'a\n\nb')" $'only\nonly\nonly'
+	assert_equal "$(hashring map -n -N only -k 1 <<<$'a\t\n\nb')" $'only\nonly\nonly'
 	run -65 hashring map --ring ring -t , -k 2 <<<$'\n1,a\n\n2'
 	assert_output_has 'input line 4: field 2 is missing'
 }

@@ -117,6 +117,26 @@ golden_ring() {
 	printf 'a\nb\tonly\0\tonly\0c\tonly\0' | cmp - out
 }
 
+@test "hashring: -0 refuses an input that has a newline but no NUL" {
+	local verb
+
+	echo a >old
+	printf '%s\n' a b >new
+	echo kept >share-a
+	for verb in 'map -N a' 'grep -N a a' 'split -N a -o share-%n' 'stats -N a --keys' \
+		'plan --keys old new'; do
+		# shellcheck disable=SC2086 # a verb with its operands
+		run -65 --separate-stderr hashring $verb -0 <<<$'k1\nk2'
+		assert_equal "$output" ''
+		assert_stderr_has 'it has a newline, but no NUL'
+	done
+	assert_file_is share-a kept
+	run -65 hashring map -0 -N a < <(seq 3000000)
+	assert_output_has 'it has a newline, but no NUL'
+	assert_equal "$({ seq 50000 && printf '\0x\ny'; } | hashring map -n0 -N a | tr '\0' .)" a.a.
+	assert_equal "$(printf k | hashring map -n0 -N a | tr '\0' .)" a.
+}
+
 @test "hashring: empty input gives empty output, and the last newline is optional" {
 	run -0 hashring map -N a </dev/null
 	[ "$output" = "" ]
