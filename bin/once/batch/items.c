@@ -15,7 +15,6 @@
 
 #include "base/invisible.h"
 #include "base/mem.h"
-#include "base/redact.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "codec/hash/sha256.h"
@@ -93,6 +92,50 @@ static int refuse_line(uint64_t number, enum text_encoding encoding, const char 
 			      remedy, encoding == TEXT_BYTES ? "" : "iconv -f UTF-16 -t UTF-8 | ");
 }
 
+/* Return whether a text starts with a port, which the rest of a URL or another column follows. */
+static bool starts_with_port(const char *text)
+{
+	const size_t digits = strspn(text, "0123456789");
+
+	return digits > 0 && digits <= strlen("65535") && strchr("/?#,;:|')", text[digits]) != NULL;
+}
+
+/* Return whether the authority of a URL starts with USER:PASSWORD@. */
+static bool starts_with_login(const char *authority)
+{
+	const char *colon = authority + strcspn(authority, ":/?#[,|'\" \t");
+	size_t size;
+
+	if (*colon != ':' || starts_with_port(colon + 1))
+		return false;
+	size = strcspn(colon + 1, "@\" \t");
+	return size > 0 && colon[1 + size] == '@';
+}
+
+/*
+ * Return whether a line has a URL with a password. redact_has_password would refuse ordinary rows,
+ * because it takes the '@' of any later column for the end of a password.
+ */
+static bool has_password(const char *line)
+{
+	const char *first = strstr(line, "://");
+
+	if (first == NULL)
+		return false;
+	for (const char *at = first; at != NULL; at = strstr(at + 1, "://"))
+		if (starts_with_login(at + strlen("://")))
+			return true;
+	for (const char *at = strpbrk(first, "?&"); at != NULL; at = strpbrk(at + 1, "?&")) {
+		const struct span name = span_of(at + 1, strcspn(at + 1, "=?&\" \t"));
+		const char *end = name.data + name.len;
+
+		if (*end == '=' && span_list_has("password sslpassword", name) &&
+		    strcspn(end + 1, "&\" \t") > 0)
+			return true;
+	}
+	return false;
+}
+
 /*
  * Refuse a line that is unfit to be a key. Padding changes when another row gets wider, and every
  * item would then run again. Trimming it would do the same to a batch that began with it.
@@ -100,7 +143,9 @@ static int refuse_line(uint64_t number, enum text_encoding encoding, const char 
 static int check_line(struct span line, uint64_t number, enum text_encoding encoding,
 		      struct err *err)
 {
-	const char *first = name_padding(line), *last = name_padding(last_character(line));
+	const bool has_empty_last_column = line.data[line.len - 1] == '\t';
+	const char *first = name_padding(line);
+	const char *last = has_empty_last_column ? NULL : name_padding(last_character(line));
 
 	if (first != NULL || last != NULL)
 		return refuse_line(number, encoding,
@@ -111,7 +156,7 @@ static int check_line(struct span line, uint64_t number, enum text_encoding enco
 		return refuse_line(number, encoding, "starts with #",
 				   "a list has no comments; remove them, as with grep -v '^#'",
 				   err);
-	if (strstr(line.data, "://") != NULL && redact_has_password(line.data))
+	if (has_password(line.data))
 		return refuse_line(
 			number, encoding, "has a URL with a password, which would be stored",
 			"let the command read the password from a file or a variable", err);
@@ -138,13 +183,17 @@ static int split_lines(struct item_list *list, const char *prefix, struct err *e
 	return r;
 }
 
-static void split_at_nuls(struct item_list *list, const char *prefix)
+static int split_at_nuls(struct item_list *list, const char *prefix, struct err *err)
 {
 	struct span rest = buf_span(&list->input), text;
 	size_t cap = 0;
 
+	if (span_find(rest, '\0') == rest.len && span_find(rest, '\n') < rest.len)
+		return err_set_hinted(err, -EBADMSG, "it has a newline, but no NUL",
+				      "omit -0, or end each item with NUL, as find -print0 does");
 	while (rest.len > 0 && span_cut(&rest, '\0', &text))
 		add_item(list, &cap, text, prefix);
+	return 0;
 }
 
 /* Order indexes by the names of their items, and equal names by their position in the input. */
@@ -187,12 +236,12 @@ static void remove_duplicates(struct item_list *list)
 int items_parse(struct item_list *list, struct buf *input, bool is_zero, const char *prefix,
 		struct err *err)
 {
-	int r = 0;
+	int r;
 
 	*list = (struct item_list){ .input = *input };
 	*input = (struct buf){ 0 };
 	if (is_zero)
-		split_at_nuls(list, prefix);
+		r = split_at_nuls(list, prefix, err);
 	else
 		r = split_lines(list, prefix, err);
 	if (r < 0)

@@ -75,7 +75,7 @@ struct item_template {
 /*
  * Split input into lines, or at each NUL if is_zero is set, and skip empty and repeated items. The
  * list takes over the input. Return 0, or -EBADMSG if the input is not text, or a line has padding,
- * a leading '#' or a password. Release the list in either case.
+ * a leading '#' or a password, or is_zero is set for lines. Release the list in either case.
  */
 [[nodiscard]] int items_parse(struct item_list *list, struct buf *input, bool is_zero,
 			      const char *prefix, struct err *err);

@@ -33,9 +33,11 @@ static const struct {
 	[BASE_WITHOUT_EXTENSION] = { "{/.}", "\"$(basename -- \"${1%.*}\")\"" },
 };
 
-/* Return the placeholder with which a text starts. */
-static enum placeholder placeholder_at(const char *text)
+/* Return the placeholder that starts at `text`, which points into a word. */
+static enum placeholder placeholder_at(const char *word, const char *text)
 {
+	if (text > word && strncmp(text - 1, "{{.}}", strlen("{{.}}")) == 0)
+		return NO_PLACEHOLDER; /* a template of Go, as in docker and kubectl */
 	for (enum placeholder p = WHOLE_ITEM; text[0] == '{' && p < NO_PLACEHOLDER; p++)
 		if (strncmp(text, forms[p].text, strlen(forms[p].text)) == 0)
 			return p;
@@ -90,7 +92,7 @@ static struct span value_of(enum placeholder p, const char *item)
 bool placeholders_occur(const char *word)
 {
 	for (const char *at = strchr(word, '{'); at != NULL; at = strchr(at + 1, '{'))
-		if (placeholder_at(at) != NO_PLACEHOLDER)
+		if (placeholder_at(word, at) != NO_PLACEHOLDER)
 			return true;
 	return false;
 }
@@ -100,13 +102,13 @@ char *placeholders_replace(const char *word, const char *item, struct arena *are
 	struct buf result = BUF_INIT(SIZE_MAX / 2);
 	char *copy;
 
-	while (*word != '\0') {
-		const enum placeholder p = placeholder_at(word);
+	for (const char *at = word; *at != '\0';) {
+		const enum placeholder p = placeholder_at(word, at);
 		const size_t size =
-			p == NO_PLACEHOLDER ? 1 + strcspn(word + 1, "{") : strlen(forms[p].text);
+			p == NO_PLACEHOLDER ? 1 + strcspn(at + 1, "{") : strlen(forms[p].text);
 
-		buf_add(&result, p == NO_PLACEHOLDER ? span_of(word, size) : value_of(p, item));
-		word += size;
+		buf_add(&result, p == NO_PLACEHOLDER ? span_of(at, size) : value_of(p, item));
+		at += size;
 	}
 	copy = arena_copy(arena, buf_span(&result));
 	buf_release(&result);
@@ -185,15 +187,23 @@ enum word_kind : uint8_t {
 	PROBE_TEXT
 };
 
-static int check_word(const char *word, enum word_kind kind, struct err *err)
+static bool has_first_parameter(const char *word)
+{
+	return strstr(word, "$1") != NULL || strstr(word, "${1") != NULL;
+}
+
+/* uses_item means that the command has $1 or a placeholder, so {1} does not stand for the item. */
+static int check_word(const char *word, enum word_kind kind, bool uses_item, struct err *err)
 {
 	for (const char *at = strchr(word, '{'); at != NULL; at = strchr(at + 1, '{')) {
-		const enum placeholder p = placeholder_at(at);
+		const enum placeholder p = placeholder_at(word, at);
 
 		if (at > word && at[-1] == '$')
 			continue; /* a parameter of the shell, such as ${1} or ${#} */
 		if (at > word && at[-1] == '@' && at[1] == '-')
 			continue; /* an earlier branch of git, such as @{-1} */
+		if (uses_item && strncmp(at, "{1}", strlen("{1}")) == 0)
+			continue; /* a count in a regular expression, or git's @{1} */
 		if (refuse_unsupported(at, err) < 0)
 			return -EINVAL;
 		if (kind == ARGUMENT || p == NO_PLACEHOLDER)
@@ -217,6 +227,10 @@ static int check_word(const char *word, enum word_kind kind, struct err *err)
 
 int placeholders_check_command(const char *text, char *const *args, struct err *err)
 {
+	bool uses_item = text != NULL && has_first_parameter(text);
+
+	for (char *const *arg = args; *arg != NULL; arg++)
+		uses_item |= placeholders_occur(*arg) || has_first_parameter(*arg);
 	for (; *args != NULL; args++) {
 		if (span_list_has("::: :::+ :::: ::::+", span_str(*args)))
 			return err_set_hinted(
@@ -224,15 +238,15 @@ int placeholders_check_command(const char *text, char *const *args, struct err *
 				ERR_TEXT("%s of GNU parallel is not supported", *args),
 				"give the items on standard input, as in: "
 				"printf '%%s\\n' ITEM... | once each PREFIX -- COMMAND");
-		if (check_word(*args, ARGUMENT, err) < 0)
+		if (check_word(*args, ARGUMENT, uses_item, err) < 0)
 			return -EINVAL;
 	}
-	return text == NULL ? 0 : check_word(text, COMMAND_TEXT, err);
+	return text == NULL ? 0 : check_word(text, COMMAND_TEXT, uses_item, err);
 }
 
 int placeholders_check_probe(const char *text, struct err *err)
 {
-	return check_word(text, PROBE_TEXT, err);
+	return check_word(text, PROBE_TEXT, has_first_parameter(text), err);
 }
 
 /* --- The list. */
@@ -261,8 +275,9 @@ static int check_names(enum placeholder p, const struct item_list *list, struct 
 static bool is_used(enum placeholder p, char *const *args)
 {
 	for (; *args != nullptr; args++)
-		if (strstr(*args, forms[p].text) != nullptr)
-			return true;
+		for (const char *at = strchr(*args, '{'); at != NULL; at = strchr(at + 1, '{'))
+			if (placeholder_at(*args, at) == p)
+				return true;
 	return false;
 }
 
@@ -271,12 +286,12 @@ static void note_distinct(const char *word, bool must_differ[static NO_PLACEHOLD
 {
 	bool has_directory = false; /* {//} has occurred in the current path */
 
-	for (; *word != '\0'; word++) {
-		const enum placeholder p = placeholder_at(word);
+	for (const char *at = word; *at != '\0'; at++) {
+		const enum placeholder p = placeholder_at(word, at);
 
 		if (p == DIRECTORY)
 			has_directory = true;
-		else if (isspace((uint8_t)*word))
+		else if (isspace((uint8_t)*at))
 			has_directory = false;
 		else if (has_directory && p == BASE_WITHOUT_EXTENSION)
 			must_differ[WITHOUT_EXTENSION] = true; /* which equals {//}/{/.} */

@@ -65,7 +65,7 @@ refuses()
 @test "placeholders: other syntax of GNU parallel is refused, with the form for bash" {
 	local form
 
-	for form in '{#}' '{%}' '{1}' '{1/.}' '{= s/a/b/ =}' '{-1}' '{-12//}' '{2/.}' '{3.}' \
+	for form in '{#}' '{%}' '{1/.}' '{= s/a/b/ =}' '{-1}' '{-12//}' '{2/.}' '{3.}' \
 		'{..}' '{/..}' '{+.}' '{2..}' '{##}'; do
 		refuses 64 a 'of GNU parallel is not supported' -- act "out-$form"
 		refuses 64 a "-c '" -c "act \"\$1\" $form"
@@ -96,11 +96,73 @@ refuses()
 	assert_equal "$(once each -q 3 -c 'IFS=, read -r a b <<<"$1"; echo "$b$a"' <<<x,y)" yx
 }
 
+@test "placeholders: {{.}} is text, but other doubled braces keep their item" {
+	assert_equal "$(once each -q 1 -- echo --format '{{.}}' '{{json .}}' <<<$'a.x\na.y\n.env')" \
+		"$(printf -- '--format {{.}} {{json .}} %s\n' a.x a.y .env)"
+	assert_equal "$(once each -q 2 -c 'echo "{{.}}" "$1"' <<<a.x)" '{{.}} a.x'
+	assert_equal "$(once each -q 3 -- echo '{{.}}{.}' '{{}}' '{{.},b}' '{a,{.}}' <<<a.x)" \
+		'{{.}}a {a.x} {a,b} {a,a}'
+}
+
+@test "placeholders: {1} is text only if the command has \$1 or a placeholder" {
+	refuses 64 a '{1} of GNU parallel' -- act out-{1}
+	refuses 64 a '{1} of GNU parallel' -- act '{{.}}' {1}
+	refuses 64 a '{1} of GNU parallel' -c 'act {1}'
+	refuses 64 a '{1} of GNU parallel' --on-crash 'ask:test -e {1}' -- act {}
+	refuses 64 a '{#} of GNU parallel' -- mv {} {#}.jpg
+	refuses 64 a '{} is not replaced' -c 'mv "$1" {}.old'
+	assert_equal "$(once each -q 1 -- echo '[0-9]{1}' {/} <<<d/i)" '[0-9]{1} i'
+	assert_equal "$(once each -q 2 -c 'echo "HEAD@{1}" "$1"' <<<i)" 'HEAD@{1} i'
+	assert_equal "$(once each -q 3 -c 'echo "a{1}" "${1%.*}"' <<<i.x)" 'a{1} i'
+	assert_equal "$(once each -q 4 -- sh -c 'echo "a{1}" "$1"' sh <<<i)" 'a{1} i'
+}
+
+@test "lines: a row may have an empty last column, and its key is the whole row" {
+	printf 'a\t1\nb\t\nb\t\t\r\n' | once each -q b -- printf '[%s]' >out
+	assert_equal "$(<out)" $'[a\t1][b\t][b\t\t]'
+}
+
+@test "lines: only a login in a URL, or its parameter password, is a password" {
+	local line
+
+	for line in redis://:sesame@h 'a,pg://me:1234@h/db' pg://me@x.test:sesame@h \
+		'smb://dom;me:sesame@h' ftp://me:se/same@h ftp://me:123456/x@h ftp://me:12ab@h \
+		'{"a":"https://a.test","b":"pg://me:se,same@h"}' 'pg://h/db?password=sesame' \
+		'pg://h/db?a=b&sslpassword=sesame'; do
+		refuses 65 "$line" 'line 1 has a URL with a password' -- act
+	done
+	cat >items <<-END
+		{"site":"https://a.test","mail":"a@a.test"}
+		{'site':'https://a.test','mail':'a@a.test'}
+		https://a.test:8443,a@a.test
+		https://a.test:8443|a@a.test
+		https://a.test;12:30:00;a@a.test
+		https://a.test,mailto:a@a.test
+		https://a.test?to=mailto:a@a.test
+		https://[::1]:80/@anna
+		pg://db:main a@a.test
+		pg://db:main$(printf '\t')a@a.test
+		ftp://anonymous:@a.test
+		https://a.test/reset?password=&old_password_set=1
+	END
+	once each b -- echo <items | cmp - items
+	assert_equal "$(once list | grep -c '^b/https://a.test:8443,a@a.test')" 1
+}
+
+@test "lines: -0 refuses a list that has a newline but no NUL" {
+	touch a b
+	refuses 65 $'a\nb' 'it has a newline, but no NUL' -0 -- rm -f
+	refuses 65 a 'omit -0' -0 -- rm -f
+	assert_equal "$(printf 'a\nb\0c\n' | once each -q0 1 -- printf '[%s]')" $'[a\nb][c\n]'
+	assert_equal "$(printf a | once each -q0 2 -- printf '[%s]')" '[a]'
+	once each -0 3 -- false </dev/null
+}
+
 @test "lines: padding, a comment or a password stops the batch before it starts" {
 	refuses 65 $'1\n\n 2' 'line 3 starts with a space' -- act
 	assert_output_has 'a corrected line is a new item, and runs again'
 	refuses 65 $'1\n2 \r' 'line 2 ends with a space' -- act
-	refuses 65 $'1\t' 'line 1 ends with a tab' -- act
+	refuses 65 $'1\n\t2' 'line 2 starts with a tab' -- rm -f
 	refuses 65 $'\xc2\xa0a' 'starts with a non-breaking space' -- act
 	refuses 65 $'a\xe2\x80\x8b' 'ends with a zero-width space' -- act
 	refuses 65 $'a\xa0' 'ends with a non-breaking space' -- act
