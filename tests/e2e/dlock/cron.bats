@@ -97,6 +97,26 @@ survives_a_hang()
 	survives_a_tunnel sync-files
 }
 
+@test "dlock cron: use-locks keeps one copy of a daemon running" {
+	local first
+
+	doc_block use-locks 'start-app' | install_crontab
+	install_job start-app <<-'END'
+		setsid -f sh -c 'echo started >>starts; while [ ! -e stop ]; do sleep 0.05; done' \
+			</dev/null >/dev/null 2>&1
+	END
+	run_cron 12:00 >first.log 3>&- &
+	first=$!
+	wait_until 60 test -s host/root/starts
+	run -0 run_cron 12:01
+	assert_output_is ''
+	assert_file_is host/root/starts started
+	touch host/root/stop
+	wait "$first"
+	run -0 run_cron 12:02
+	assert_file_is host/root/starts $'started\nstarted'
+}
+
 @test "dlock cron: the guide's check prints the store that a cron job gets" {
 	check=$(doc_block use-locks '--show-store')
 	HOLDFAST_STORE=local:/exported run -0 in_cron_host sh -c "$check"

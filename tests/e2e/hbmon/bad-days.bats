@@ -75,7 +75,7 @@ check_failures()
 # bats test_tags=slow
 @test "bad days: the line for several hosts reports runs that never end" {
 	watch_section '[job backup]' 'every = 1s' 'deadline = 2s'
-	install_line < <(doc_block run-once 'hbmon run')
+	install_line < <(doc_block run-once 'hbmon run backup')
 	wait_until 20 pile_up
 }
 

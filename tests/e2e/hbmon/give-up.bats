@@ -36,7 +36,7 @@ start_process()
 @test "wait guide: --unless waits for a job that is done, and gives up on one that has failed" {
 	local line
 
-	line=$(doc_block wait-and-retry '--unless')
+	line=$(doc_block wait-and-retry 'grep Failed')
 	echo 'cat state; cp next state' | install /dev/stdin status
 	echo Running >state
 	echo Done >next

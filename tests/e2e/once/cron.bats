@@ -90,7 +90,7 @@ console_command()
 @test "cron: the line of run-once repeats a failed backup, but not a successful one" {
 	make_host
 	start_monitor
-	doc_block run-once 'hbmon run' | install_with_port
+	doc_block run-once 'hbmon run backup' | install_with_port
 	fails_and_recovers 01:30 down
 	is_not_repeated 01:30
 	assert_output_is ''

@@ -67,7 +67,7 @@ load ../../lib/runbook
 }
 
 @test "once: the line of the cron guide is quiet, and safe with a pipeline" {
-	doc_block run-once 'hbmon run' | sed -n 's/--slot day/--slot 366d/
+	doc_block run-once 'hbmon run backup' | sed -n 's/--slot day/--slot 366d/
 		s,-- backup$,-c "seq 5 | gzip >day.gz; echo log",
 		s/^30 1 .* -- once /once /p' >line
 	for _ in first second; do
