@@ -35,7 +35,7 @@ void kv_scrub(struct kv *kv, size_t steps);
 /* Return the number of changes that remain to be scrubbed. */
 uint64_t kv_scrub_left(const struct kv *kv);
 
-/* Free the versions that were hidden while a snapshot was open. */
-void kv_scrub_hidden(struct kv *kv);
+/* Free the hidden versions of up to `steps` keys, unless a snapshot is open. */
+void kv_scrub_hidden(struct kv *kv, size_t steps);
 
 #endif

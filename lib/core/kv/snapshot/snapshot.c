@@ -2,8 +2,8 @@
  * Writes a snapshot of the key-value store in pieces, while the store continues to apply entries.
  *
  * The snapshot must show the store as it was when the snapshot was opened. Leases have no history,
- * so they are encoded at that moment; they are few compared with the keys. Keys have a history, so
- * they are scanned later, and the scan skips newer revisions. Compaction in the meantime only hides
+ * so the store copies each lease that changes before the snapshot has reached it. Keys have a
+ * history, so their scan only has to skip newer revisions. Compaction in the meantime only hides
  * old versions, and the scan still finds them.
  *
  * The scan's position is just a tree node and an index among that key's versions, because nodes
@@ -93,30 +93,31 @@ static void put_auth(struct wire_writer *w, const struct kv *kv)
 	kv_auth_encode(&kv->auth, w);
 }
 
-/* Write the store's tick count, if it has one, and a frame for each lease. */
-static void put_leases(struct wire_writer *w, const struct kv *kv)
+static void put_ticks(struct wire_writer *w, const struct kv *kv)
 {
-	if (kv->ticks != 0) {
-		put_frame(w, KV_FRAME_TICKS, KV_TICKS_BYTES);
-		wire_put_u64(w, kv->ticks);
-	}
-	for (const struct kv_lease *l = kv_lease_first(kv); l != NULL; l = kv_lease_next(l)) {
-		/* The frame ends with owner and ticks, but trailing zeros are omitted. */
-		size_t optional_size = 0;
+	if (kv->ticks == 0)
+		return;
+	put_frame(w, KV_FRAME_TICKS, KV_TICKS_BYTES);
+	wire_put_u64(w, kv->ticks);
+}
 
-		if (l->ticks != 0)
-			optional_size = sizeof(l->owner) + sizeof(l->ticks);
-		else if (l->owner != 0)
-			optional_size = sizeof(l->owner);
-		put_frame(w, KV_FRAME_LEASE, KV_LEASE_BYTES + optional_size);
-		wire_put_u64(w, l->id);
-		wire_put_u64(w, l->ttl_s);
-		wire_put_u64(w, l->renewal);
-		if (optional_size != 0)
-			wire_put_u64(w, l->owner);
-		if (l->ticks != 0)
-			wire_put_u64(w, l->ticks);
-	}
+static void put_lease(struct wire_writer *w, const struct kv_lease *l)
+{
+	/* The frame ends with owner and ticks, but trailing zeros are omitted. */
+	size_t optional_size = 0;
+
+	if (l->ticks != 0)
+		optional_size = sizeof(l->owner) + sizeof(l->ticks);
+	else if (l->owner != 0)
+		optional_size = sizeof(l->owner);
+	put_frame(w, KV_FRAME_LEASE, KV_LEASE_BYTES + optional_size);
+	wire_put_u64(w, l->id);
+	wire_put_u64(w, l->ttl_s);
+	wire_put_u64(w, l->renewal);
+	if (optional_size != 0)
+		wire_put_u64(w, l->owner);
+	if (l->ticks != 0)
+		wire_put_u64(w, l->ticks);
 }
 
 struct kv_snapshot *kv_snapshot_open(struct kv *kv)
@@ -127,7 +128,7 @@ struct kv_snapshot *kv_snapshot_open(struct kv *kv)
 
 	if (kv->snapshot != NULL)
 		return NULL;
-	assert(kv->hidden_count == 0);
+	kv_scrub_hidden(kv, SIZE_MAX); /* some are left only if few entries followed the last one */
 	s = mem_zalloc(1, sizeof(*s));
 	s->kv = kv;
 	s->revision = kv->revision;
@@ -139,10 +140,11 @@ struct kv_snapshot *kv_snapshot_open(struct kv *kv)
 	put_client_compaction(&w, kv);
 	put_limit(&w, kv);
 	put_auth(&w, kv);
-	put_leases(&w, kv);
+	put_ticks(&w, kv);
 	error = wire_end(&w);
 	assert(error == 0);
 	kv->snapshot = s;
+	kv_lease_scan_start(kv);
 	return s;
 }
 
@@ -212,15 +214,18 @@ bool kv_snapshot_read(struct kv_snapshot *s, struct buf *out, size_t wanted)
 {
 	struct span head = span_from(buf_span(&s->head), s->head_used);
 	struct wire_writer w = wire_buf(out);
+	struct kv_lease lease;
 	int error;
 
-	/* First copy what remains of the frames that were encoded at opening, then scan keys. */
+	/* First copy what remains of the frames that were encoded at opening. */
 	if (head.len > wanted)
 		head.len = wanted;
 	wire_put_raw(&w, head);
 	s->head_used += head.len;
 	while (w.used < wanted && !s->is_over) {
-		if (!put_next(s, &w)) {
+		if (kv_lease_scan_next(s->kv, &lease)) {
+			put_lease(&w, &lease);
+		} else if (!put_next(s, &w)) {
 			put_end(&w, s);
 			s->is_over = true;
 		}
@@ -236,7 +241,8 @@ void kv_snapshot_close(struct kv_snapshot *s)
 		return;
 	assert(s->kv->snapshot == s);
 	s->kv->snapshot = NULL;
-	kv_scrub_hidden(s->kv);
+	kv_lease_scan_end(s->kv);
+	kv_scrub_hidden(s->kv, s->kv->scrub_step);
 	buf_release(&s->head);
 	mem_free(s);
 }

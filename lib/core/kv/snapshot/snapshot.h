@@ -3,8 +3,8 @@
  * the same hash and the same future behavior as the original.
  *
  * A snapshot is read in pieces while entries continue to be applied, and shows the store as it was
- * when the snapshot was opened. Until it is closed, compacted versions stay in memory. Only one
- * snapshot can be open at a time.
+ * when the snapshot was opened. Until it is closed, compacted versions stay in memory, and the
+ * following entries then free them in steps. Only one snapshot can be open at a time.
  *
  *	struct kv_snapshot *s = kv_snapshot_open(kv);
  *	do {

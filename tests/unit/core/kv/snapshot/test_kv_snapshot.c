@@ -7,8 +7,10 @@
 #include <errno.h>
 
 #include "core/kv/snapshot/bump_revision.h"
+#include "core/kv/compact.h"
 #include "core/kv/lease.h"
 #include "core/kv/request/limit.h"
+#include "core/kv/state.h"
 #include "core/kv/watch.h"
 
 #include "unit/unit.h"
@@ -386,5 +388,89 @@ static void test_kv_snapshot__the_proven_ages_of_leases_are_kept(void **state)
 	assert_int_not_equal(kv_hash(copy), kv_hash(s.kv));
 	kv_free(copy);
 	buf_release(&saved);
+	kvs_release(&s);
+}
+
+/* Grant, renew or revoke one of 64 leases, which include the lowest and the highest ID. */
+static void change_a_lease(struct kvs *s, uint64_t *random)
+{
+	static const enum kv_entry_type types[] = { KV_ENTRY_LEASE_GRANT, KV_ENTRY_LEASE_RENEW,
+						    KV_ENTRY_LEASE_REVOKE };
+	uint64_t id = unit_below(random, 64);
+
+	(void)kvs_lease(s, types[unit_below(random, ARRAY_COUNT(types))], id == 0 ? UINT64_MAX : id,
+			1 + unit_below(random, 1000));
+}
+
+static void test_kv_snapshot__leases_are_saved_as_they_were_at_the_opening(void **state)
+{
+	uint64_t random = unit_seed(1);
+	struct kvs s = filled();
+
+	(void)state;
+	for (size_t round = 0; round < 300; round++) {
+		struct buf before = save(s.kv, SAVED_MAX), saved = BUF_INIT(SAVED_MAX);
+		struct kv_snapshot *snapshot = kv_snapshot_open(s.kv);
+		const bool is_abandoned = round % 7 == 0;
+		bool has_more = true;
+
+		for (int piece = 0; has_more && (piece < 5 || !is_abandoned); piece++) {
+			for (size_t i = unit_below(&random, 1 + round % 30); i > 0; i--)
+				change_a_lease(&s, &random);
+			has_more = kv_snapshot_read(snapshot, &saved, 40);
+		}
+		kv_snapshot_close(snapshot);
+		assert_true(is_abandoned || span_equal(buf_span(&saved), buf_span(&before)));
+		buf_release(&before);
+		buf_release(&saved);
+	}
+	kvs_release(&s);
+}
+
+/* Return a store whose snapshot has just been closed, after all of `count` keys were compacted. */
+static struct kvs with_hidden_keys(size_t count)
+{
+	struct kvs s = kvs_new();
+	struct kv_snapshot *snapshot;
+	char key[16];
+
+	for (size_t i = 0; i < count; i++) {
+		(void)snprintf(key, sizeof(key), "k%zu", i);
+		(void)kvs_put(&s, key, "value");
+	}
+	snapshot = kv_snapshot_open(s.kv);
+	(void)kvs_delete(&s, "k", "l");
+	assert_int_equal(kvs_compact(&s, kvs_put(&s, "last", "value")), KV_OK);
+	while (kv_scrub_left(s.kv) > 0)
+		(void)kvs_apply(&s, (struct kv_entry){ .type = KV_ENTRY_NOOP });
+	kv_snapshot_close(snapshot);
+	return s;
+}
+
+static void test_kv_snapshot__the_keys_that_it_has_retained_are_freed_in_steps(void **state)
+{
+	const size_t count = 8 * LIMIT_KV_SCRUB_STEP;
+	struct kvs s = with_hidden_keys(count);
+	struct kv *copy;
+	struct buf saved;
+
+	(void)state;
+	assert_int_equal(s.kv->keys.count, 1 + count - LIMIT_KV_SCRUB_STEP);
+	/* A key whose old versions are still hidden can be written and compacted again. */
+	for (int i = 0; i < 2; i++) {
+		assert_int_equal(kvs_compact(&s, kvs_put(&s, "k0", "again")), KV_OK);
+		assert_null(kv_check_invariants(s.kv));
+	}
+	assert_int_equal(s.kv->keys.count, 2);
+	kvs_release(&s);
+	/* The next snapshot must not contain them, and the store may be freed before they are. */
+	s = with_hidden_keys(count);
+	saved = save(s.kv, SAVED_MAX);
+	assert_int_equal(restore(&copy, buf_span(&saved), SAVED_MAX, NULL), 0);
+	assert_int_equal(copy->keys.count, 1);
+	kv_free(copy);
+	buf_release(&saved);
+	kvs_release(&s);
+	s = with_hidden_keys(count);
 	kvs_release(&s);
 }
