@@ -28,6 +28,7 @@
 struct api_attempt;
 struct api_call;
 struct api_denials;
+struct api_lease_list;
 struct api_method_stats;
 struct api_observer;
 struct api_waiter;
@@ -94,6 +95,7 @@ struct api_call {
 	union {
 		struct api_stream *stream; /* watches */
 		struct api_renewals *renewals;
+		struct api_lease_list *lease_list;
 		struct api_waiter *waiter; /* a lock or election queue */
 		struct api_observer *observer;
 		struct api_task *task; /* a backup or leadership transfer */

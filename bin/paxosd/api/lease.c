@@ -16,6 +16,7 @@
 #include "core/kv/kv.h"
 #include "core/kv/lease.h"
 #include "core/kv/request/limit.h"
+#include "net/limit.h"
 #include "bin/paxosd/api/auth.h"
 #include "bin/paxosd/api/slots.h"
 
@@ -25,6 +26,7 @@ enum {
 	TTL_MIN_S = 2, /* as in etcd with its default election timeout */
 	RENEWALS_MAX = 256, /* unanswered renewals of one stream */
 	RENEWALS_AT_ONCE = 16, /* renewals that a stream starts before it yields to other clients */
+	LISTED_AT_ONCE = 1024, /* leases that a listing examines before it yields likewise */
 	/* Limits on the renewals that wait for the log. */
 	PENDING_USER_MAX = 512,
 	PENDING_TOTAL_MAX = 4096,
@@ -61,6 +63,14 @@ struct api_renewals {
 	size_t count;
 	bool has_input_ended; /* or a renewal was denied, which will end the stream */
 	bool is_submitting; /* start_renewal is calling the replica */
+};
+
+/* A response with all leases, which is built over several turns of the event loop. */
+struct api_lease_list {
+	struct loop_turn turn;
+	struct buf body;
+	uint64_t next_id; /* the listing continues at this ID or the next higher one */
+	bool has_items;
 };
 
 static void on_granted(void *arg, enum replica_result result, const struct kv_reply *reply);
@@ -569,30 +579,55 @@ static bool may_see(const struct api_call *call, const struct kv_lease *lease)
 	       (lease->key_count > 0 && kv_auth_may_lease(kv, &call->caller, lease->id));
 }
 
-/* Respond with the IDs of the leases that the caller may see. */
-static void answer_leases(struct api_call *call)
+static void end_list(struct api_call *call)
 {
-	struct api *api = call->api;
-	const struct kv *kv = replica_kv(api->replica);
-	Api__LeaseLeasesResponse *response;
-	const struct kv_lease *lease = kv_lease_first(kv);
-	struct kv_status status;
-	Api__LeaseStatus *entries;
+	loop_turn_cancel(&call->lease_list->turn);
+	buf_release(&call->lease_list->body);
+	mem_free(call->lease_list);
+}
 
-	kv_status(kv, &status);
-	response = api_response(api, &api__lease_leases_response__descriptor, status.revision);
-	response->leases = arena_alloc(&api->arena, status.lease_count, sizeof(*response->leases));
-	entries = arena_alloc(&api->arena, status.lease_count, sizeof(*entries));
-	for (; lease != NULL; lease = kv_lease_next(lease)) {
-		Api__LeaseStatus *entry = &entries[response->n_leases];
+/* Add the next leases that the caller may see. Respond after the last, or else request a turn. */
+static void continue_list(void *arg)
+{
+	struct api_call *call = arg;
+	struct api_lease_list *list = call->lease_list;
+	const struct api_transport *transport = call->request->transport;
+	const struct kv_lease *lease = kv_lease_from(replica_kv(call->api->replica), list->next_id);
+
+	for (int i = 0; i < LISTED_AT_ONCE && lease != NULL; i++, lease = kv_lease_next(lease)) {
+		Api__LeaseStatus item = API__LEASE_STATUS__INIT;
 
 		if (!may_see(call, lease))
 			continue;
-		api__lease_status__init(entry);
-		entry->id = (int64_t)lease->id;
-		response->leases[response->n_leases++] = entry;
+		item.id = (int64_t)lease->id;
+		transport->encode_lease(&list->body, &item, /* is_first */ !list->has_items);
+		list->has_items = true;
 	}
-	api_answer(call, &response->base);
+	if (lease == NULL) {
+		transport->encode_range_end(
+			&list->body, &(struct api_range_end){ .has_items = list->has_items });
+		transport->keep(call->request, 0);
+		api_answer_written(call, &list->body);
+		return;
+	}
+	list->next_id = lease->id;
+	transport->keep(call->request, list->body.size);
+	loop_turn_request(call->api->loop, &list->turn, continue_list, call);
+}
+
+/* Start a response with the IDs of the leases. Those that come or go meanwhile may be included. */
+static void answer_leases(struct api_call *call)
+{
+	struct api *api = call->api;
+	struct api_lease_list *list = mem_zalloc(1, sizeof(*list));
+
+	buf_init(&list->body, LIMIT_HTTP_REPLY_BYTES);
+	call->request->transport->encode_range_begin(&list->body,
+						     api_header(api, api_revision(api)));
+	arena_reset(&api->arena);
+	call->lease_list = list;
+	call->on_end = end_list;
+	continue_list(call);
 }
 
 void api_lease_leases(struct api_call *call, const ProtobufCMessage *message)

@@ -252,6 +252,17 @@ static void encode_range_end(struct buf *out, const struct api_range_end *end)
 	protobuf_write(out, &part.base);
 }
 
+static void encode_lease(struct buf *out, const Api__LeaseStatus *item, bool is_first)
+{
+	Api__LeaseLeasesResponse part = API__LEASE_LEASES_RESPONSE__INIT;
+	Api__LeaseStatus *only = (Api__LeaseStatus *)(uintptr_t)item;
+
+	(void)is_first;
+	part.n_leases = 1;
+	part.leases = &only;
+	protobuf_write(out, &part.base);
+}
+
 static void answer_encoded(struct api_request *request, struct buf *body)
 {
 	if (grpc_send(call_of(request), buf_span(body)) < 0)
@@ -310,6 +321,7 @@ static const struct api_transport transport = {
 	.encode_range_begin = encode_range_begin,
 	.encode_range_end = encode_range_end,
 	.range_item_bytes = range_item_bytes,
+	.encode_lease = encode_lease,
 	.answer_encoded = answer_encoded,
 	.start_pieces = start_pieces,
 	.send_piece = send_piece,

@@ -274,14 +274,25 @@ static void encode_range_begin(struct buf *out, const Api__ResponseHeader *heade
 	message_write(out, &header->base);
 }
 
-static void encode_range_item(struct buf *out, const Api__KeyValue *item, bool is_first)
+static void encode_element(struct buf *out, const char *array, const ProtobufCMessage *item,
+			   bool is_first)
 {
 	struct json_write j = json_continue(out, JSON_STYLE_GO);
 
 	if (is_first)
-		json_begin_array(&j, "kvs");
+		json_begin_array(&j, array);
 	json_key(&j, NULL);
-	message_write(out, &item->base);
+	message_write(out, item);
+}
+
+static void encode_range_item(struct buf *out, const Api__KeyValue *item, bool is_first)
+{
+	encode_element(out, "kvs", &item->base, is_first);
+}
+
+static void encode_lease(struct buf *out, const Api__LeaseStatus *item, bool is_first)
+{
+	encode_element(out, "leases", &item->base, is_first);
 }
 
 static void encode_range_end(struct buf *out, const struct api_range_end *end)
@@ -330,6 +341,7 @@ static const struct api_transport transport = {
 	.encode_range_begin = encode_range_begin,
 	.encode_range_item = encode_range_item,
 	.encode_range_end = encode_range_end,
+	.encode_lease = encode_lease,
 	.answer_encoded = answer_encoded,
 	.start_pieces = start_pieces,
 	.send_piece = send_piece,

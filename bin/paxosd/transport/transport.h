@@ -135,6 +135,8 @@ struct api_transport {
 	/* Only for the others: return an item's encoded size, and send some items as a piece. */
 	size_t (*range_item_bytes)(const Api__KeyValue *item);
 	int (*send_range_items)(struct api_request *request, Api__KeyValue **items, size_t count);
+	/* An item of the list of leases, which begins and ends like a range. */
+	void (*encode_lease)(struct buf *out, const Api__LeaseStatus *item, bool is_first);
 	/* Respond with a complete encoding. It may take body's memory; the caller releases body. */
 	void (*answer_encoded)(struct api_request *request, struct buf *body);
 	void (*start_pieces)(struct api_request *request, uint64_t total_bytes);

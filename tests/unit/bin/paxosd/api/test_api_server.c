@@ -132,6 +132,36 @@ static void test_api_server__lease_routes_match_etcd(void **state)
 	close_api();
 }
 
+static void test_api_server__many_leases_are_listed_over_several_turns(void **state)
+{
+	struct http_request request = request_of("POST", "/v3/lease/leases", "");
+	struct buf wanted = BUF_INIT(1 << 20);
+	char text[48];
+
+	(void)state;
+	open_api();
+	buf_add(&wanted, SPAN_LITERAL("{" HEADER("1") ",\"leases\":["));
+	for (int id = 1; id <= 3000; id++) {
+		(void)snprintf(text, sizeof(text), "{\"ID\":%d,\"TTL\":100}", id);
+		change("/v3/lease/grant", text);
+		(void)snprintf(text, sizeof(text), "{\"ID\":\"%d\"}%s", id, id < 3000 ? "," : "]}");
+		if (id != 1025)
+			buf_add(&wanted, span_str(text));
+	}
+	host.is_out_of_time = true;
+	send(&request);
+	assert_false(host.is_ended);
+	change("/v3/lease/revoke", "{\"ID\":1025}"); /* the lease at which the listing resumes */
+	host.is_ended = false;
+	host_give_turn();
+	assert_false(host.is_ended);
+	host_give_turn();
+	assert_true(host.is_ended);
+	assert_true(unit_same(buf_span(&host.said), buf_span(&wanted)));
+	buf_release(&wanted);
+	close_api();
+}
+
 static void test_api_server__generated_lease_ids_are_positive_and_unique(void **state)
 {
 	const struct kv_lease *lease;
