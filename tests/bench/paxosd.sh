@@ -1,30 +1,10 @@
 # Benchmarks of paxosd. Sourced by dev/bench/bench. Three local members with each protocol are
-# compared with three members of etcd, under the same load from wrk on the JSON API. Each
-# measurement is a line in $bench_dir/stores (store, metric, value), and figure turns them into
-# rows.
+# compared with three members of etcd, under the same load from wrk on the JSON API.
 # shellcheck shell=sh disable=SC2154,SC2034
 
 limit_rounds 3
 # shellcheck source=/dev/null
-. ./tests/bench/store/cluster.sh
-
-note() {
-	printf '%s\t%s\t%s\n' "$store" "$1" "$2" >>"$bench_dir/stores"
-}
-
-# noted STORE METRIC: print the recorded values in ascending order.
-noted() {
-	awk -F '\t' -v store="$1" -v what="$2" '$1 == store && $2 == what { print $3 }' \
-		"$bench_dir/stores" | sort -g
-}
-
-median() {
-	noted "$1" "$2" | awk '{ v[NR] = $1 } END { print v[int((NR + 1) / 2)] }'
-}
-
-worst() {
-	noted "$1" "$2" | tail -n 1
-}
+. ./tests/bench/store/protocols.sh
 
 measure_speed() {
 	load 64 "$store_seconds" put || return
@@ -85,53 +65,6 @@ measure_memory() {
 	fill_keys && load_and_weigh 256 2 get && note memory "$peak_kb"
 }
 
-now_ms() {
-	date +%s%3N
-}
-
-# Restart etcd with the election timeout of paxosd. The other measurements keep etcd's default of
-# one second, with which a heavy load starts no election.
-shorten_etcd_timeouts() {
-	store_options='--election-timeout 300 --heartbeat-interval 60'
-	for member in 1 2 3; do
-		eval "pid=\$pid$member"
-		kill "$pid"
-		wait "$pid" 2>/dev/null || true
-		start_member "$member"
-		find_leader || return
-	done
-}
-
-# await_write URL: retry a write on one member until it succeeds, or until a minute after start_ms.
-await_write() {
-	until curl -s -m 0.1 -d '{"key":"YQ==","value":"YQ=="}' "$1/v3/kv/put" |
-		grep -q revision; do
-		[ "$(($(now_ms) - start_ms))" -lt 60000 ] || return
-	done
-}
-
-# Kill the leader, retry a write on another member until it succeeds, and restart the old leader.
-measure_failover() {
-	[ "$store" != etcd ] || shorten_etcd_timeouts || return
-	for _ in $(seq "$kills"); do
-		answers || return
-		find_leader || return
-		eval "pid=\$pid$leader"
-		start_ms=$(now_ms)
-		kill -9 "$pid"
-		await_write "$survivor_url" || return
-		note failover "$(($(now_ms) - start_ms))"
-		wait "$pid" 2>/dev/null || true
-		start_ms=$(now_ms)
-		start_member "$leader"
-		# start_member does not wait until etcd is ready.
-		[ "$store" = etcd ] || note start "$(($(now_ms) - start_ms))"
-		# A member reports its status before it has rejoined. Without this wait, the next
-		# kill would leave no quorum, and would measure the rest of this restart.
-		await_write "$leader_url" || return
-	done
-}
-
 member_ticks() {
 	awk '{ print $14 + $15 }' "/proc/$pid1/stat"
 }
@@ -163,7 +96,7 @@ measure_store() {
 	start_store "$1" && find_leader || return
 	first_epoch=$epoch
 	measure_speed || return
-	[ "$2" != 1 ] || { measure_memory && measure_failover; } || return
+	[ "$2" != 1 ] || { measure_memory && measure_failover failover; } || return
 	stop_store
 	[ "$2" != 1 ] || measure_watchers "$1" || return
 	[ "$1" = etcd ] || ! wants_budgets || measure_replay
@@ -182,39 +115,6 @@ measure_stores() {
 		done
 	done
 	figures
-}
-
-# figure TITLE METRIC median|worst CLAIM: add a row to the results page. CLAIM is one of:
-#	>N   at least N times the value of etcd
-#	<N   at most N times the value of etcd
-#	=N   at most N
-#	+N   at least N
-figure() {
-	etcd=$("$3" etcd "$2") row='' is_missed=''
-	for store in $protocols; do
-		cell=$(awk -v ours="$("$3" "$store" "$2")" -v etcd="$etcd" -v claim="$4" 'BEGIN {
-			kind = substr(claim, 1, 1)
-			limit = substr(claim, 2) + 0
-			ratio = etcd > 0 ? ours / etcd : 0
-			value = kind ~ /[=+]/ ? ours : ratio
-			is_good = kind ~ /[>+]/ ? value >= limit : value <= limit
-			printf((ours >= 100 ? "%.0f" : "%.3g"), ours)
-			if (kind ~ /[<>]/)
-				printf(" (%.2f)", ratio)
-			print(is_good ? "" : ", missed")
-		}')
-		row="$row $cell |"
-	done
-	case $row in *missed*) is_missed=$missed ;; esac
-	case $4 in
-	'>'*) claim="${4#>} times etcd" ;;
-	'<'*) claim="${4#<} of etcd" ;;
-	'+'*) claim="${4#+}" ;;
-	*) claim="at most ${4#=}" ;;
-	esac
-	printf '%s|etcd|stores|%s|%s|%s\n' "$1" "$claim" "${etcd:--}" "${row%|}" |
-		sed 's/ *| */\t/g; s/ $//' >>"$table"
-	echo "${is_missed}ok - $1: etcd ${etcd:--}, $protocols |$row target: $claim"
 }
 
 figures() {

@@ -131,7 +131,7 @@ count_watches() {
 			END { print n + 0 }'
 }
 
-# load CLIENTS SECONDS put|fill|get [FIRST COUNT]: run wrk on the leader, and set rate, p50, p99 and
+# load CLIENTS SECONDS KIND [FIRST COUNT]: run load.lua on the leader, and set rate, p50, p99 and
 # requests. Fail if a request fails, a put creates no revision, or the key to read does not exist.
 load() {
 	load_revision=$(range_field "$leader_url" revision a b)

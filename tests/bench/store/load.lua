@@ -3,6 +3,7 @@
 -- KIND is one of:
 --   put    write 256 bytes to the keys FIRST to FIRST + COUNT - 1, in rotation
 --   fill   write each of these keys once, and then only read
+--   grant  grant COUNT leases of one day, and then only read
 --   get    read one of these keys
 --   watch  open a watch, whose response never ends
 --
@@ -47,6 +48,8 @@ init = function(args)
 		if is_put then
 			requests[i] = wrk.format("POST", "/v3/kv/put", headers,
 				'{"key":"' .. key .. '","value":"' .. text .. '"}')
+		elseif kind == "grant" then
+			requests[i] = wrk.format("POST", "/v3/lease/grant", headers, '{"TTL":86400}')
 		elseif kind == "get" then
 			requests[i] = wrk.format("POST", "/v3/kv/range", headers, '{"key":"' .. key .. '"}')
 		else
@@ -54,7 +57,10 @@ init = function(args)
 				'{"create_request":{"key":"' .. key .. '"}}')
 		end
 	end
-	if kind == "fill" then
+	for i = 2, kind == "grant" and count or 1 do
+		requests[i] = requests[1]
+	end
+	if kind == "fill" or kind == "grant" then
 		again = count + 1
 		requests[again] = wrk.format("POST", "/v3/kv/range", headers, '{"key":"a2V5"}')
 	end
