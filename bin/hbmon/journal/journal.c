@@ -47,6 +47,7 @@ struct journal {
 	struct metrics_histogram syncs;
 	struct loop_timer *uptime_timer;
 	uint64_t running_ms; /* the last Unix time at which the monitor is known to have run */
+	uint64_t active_ms; /* like running_ms, but kept current between the marks; not stored */
 	uint64_t previous_run_ms; /* see journal_previous_run_ms */
 };
 
@@ -103,6 +104,9 @@ static void mark_uptime(struct journal *j, bool has_restarted)
 		       (has_restarted || uptime_is_overdue(j->running_ms, now_ms));
 	struct uptime_gap gap = { .from_ms = has_gap ? j->running_ms : now_ms, .to_ms = now_ms };
 
+	/* What the monitor has seen since its last mark, such as a failure, is no part of the gap. */
+	if (gap.from_ms < j->active_ms && j->active_ms < now_ms)
+		gap.from_ms = j->active_ms;
 	if (has_restarted)
 		j->previous_run_ms = gap.from_ms;
 	save_uptime(j, gap);
@@ -123,6 +127,16 @@ uint64_t journal_previous_run_ms(const struct journal *j)
 static void on_uptime_timer(void *arg)
 {
 	mark_uptime(arg, false);
+}
+
+/* The current millisecond counts as a whole, so that the state of its events has some duration. */
+static void note_activity(void *arg)
+{
+	struct journal *j = arg;
+	uint64_t now_ms = clock_wall_ms();
+
+	if (!uptime_is_overdue(j->running_ms, now_ms))
+		j->active_ms = now_ms + 1;
 }
 
 /* --- Delivering events once they are durable. */
@@ -270,6 +284,7 @@ static void write_checkpoint(void *arg)
 static void load_event(struct journal *j, struct event *e)
 {
 	j->running_ms = num_max(j->running_ms, e->time_ms);
+	j->active_ms = num_max(j->active_ms, e->time_ms + 1);
 	j->last_number = num_max(j->last_number, e->number);
 	if (e->kind == EVENT_STATE_CHANGE)
 		subject_table_restore(j->config.subjects, e);
@@ -326,6 +341,7 @@ struct journal *journal_new(const struct journal_config *config)
 	out_open(&j->line, -1);
 	j->uptime_timer = loop_timer_new(config->loop, on_uptime_timer, j);
 	event_queue_subscribe(config->events, on_event, j);
+	loop_before_sleep(config->loop, note_activity, j);
 	return j;
 }
 
@@ -421,6 +437,7 @@ void journal_free(struct journal *j)
 		event_release(h->event);
 		mem_free(h);
 	}
+	loop_remove_hook(j->config.loop, note_activity, j);
 	loop_timer_free(j->uptime_timer);
 	out_release(&j->line);
 	event_log_free(j->log);
