@@ -3,7 +3,8 @@
  *
  * The journal has the output of each failure and recovery in its events. A further success is no
  * event, and a line for each would crowd out the history from which availability is computed. Such
- * output is therefore stored only in checkpoints and at shutdown, and is lost in a crash.
+ * output is therefore stored only in checkpoints and at shutdown, and is lost in a crash. A run
+ * that has printed nothing is kept too, so that the page can tell it from one whose output is lost.
  *
  * A stored line is "output<tab>JOB<tab>RUN<tab>TEXT", with TEXT as a TSV field.
  */
@@ -84,18 +85,33 @@ static struct job_runs *put(struct job_outputs *o, struct span name, uint64_t ru
 	return job;
 }
 
-struct span job_outputs_find(const struct job_outputs *o, struct span job, uint64_t run)
+/* Return the text of a run, or NULL. */
+static const char *find_text(const struct job_outputs *o, struct span job, uint64_t run)
 {
 	const struct tree_node *node = tree_find(&o->jobs, job);
 	const struct job_runs *known = node == NULL ? NULL : node->value;
 	const size_t index = known == NULL ? JOB_RUNS_KEPT : index_of(known, run);
 
-	return span_str(index == JOB_RUNS_KEPT ? "" : known->runs[index].text);
+	return index == JOB_RUNS_KEPT ? NULL : known->runs[index].text;
+}
+
+bool job_outputs_has(const struct job_outputs *o, struct span job, uint64_t run)
+{
+	return find_text(o, job, run) != NULL;
+}
+
+struct span job_outputs_find(const struct job_outputs *o, struct span job, uint64_t run)
+{
+	const char *text = find_text(o, job, run);
+
+	return span_str(text == NULL ? "" : text);
 }
 
 void job_outputs_add(struct job_outputs *o, struct span job, uint64_t run, struct span text)
 {
-	if (text.len > 0 && job_outputs_find(o, job, run).len == 0)
+	const char *known = find_text(o, job, run);
+
+	if (known == NULL || (known[0] == '\0' && text.len > 0))
 		put(o, job, run, text)->is_saved = false;
 }
 
@@ -131,7 +147,8 @@ static void save_job(struct job_outputs *o, const struct tree_node *node, size_t
 	size_t count = 0, size = 0;
 
 	for (; count < JOB_RUNS_KEPT && job->runs[count].text != NULL; count++) {
-		size += strlen(job->runs[count].text);
+		size += LINE_TYPE.len + tree_key(node).len + NUM_TEXT_BYTES +
+			strlen(job->runs[count].text);
 		if (size > bytes_max)
 			break;
 	}
@@ -182,7 +199,7 @@ static void restore_line(void *arg, struct span line)
 	if (!span_cut(&line, '\t', &type) || !span_equal(type, LINE_TYPE))
 		return; /* it is the history of another subscriber */
 	if (span_cut(&line, '\t', &name) && span_cut(&line, '\t', &id) &&
-	    num_parse(id, 0, UINT64_MAX, &run) == 0 && tsv_parse(&text, line) == 0 && text.size > 0)
+	    num_parse(id, 0, UINT64_MAX, &run) == 0 && tsv_parse(&text, line) == 0)
 		put(arg, name, run, buf_span(&text))->is_saved = true;
 	buf_release(&text);
 }
@@ -191,8 +208,10 @@ static void restore_event(void *arg, struct event *e)
 {
 	/* The output of other events is an explanation by the monitor. */
 	const bool is_end_of_run = e->reason.kind == CAUSE_EXIT || e->reason.kind == CAUSE_HEARD;
+	/* An event with another cause, such as maintenance, may omit the run's output. */
+	const bool has_output = e->output.len > 0 || e->cause.kind == e->reason.kind;
 
-	if (e->kind == EVENT_STATE_CHANGE && e->type == SUBJECT_JOB && is_end_of_run)
+	if (e->kind == EVENT_STATE_CHANGE && e->type == SUBJECT_JOB && is_end_of_run && has_output)
 		job_outputs_add(arg, span_str(e->name), e->incarnation, e->output);
 }
 

@@ -23,8 +23,11 @@ struct job_outputs *job_outputs_new(struct journal *journal);
 
 void job_outputs_free(struct job_outputs *o);
 
-/* Add the escaped output of a job's run, unless it is empty or known. The text is copied. */
+/* Add the escaped output of a job's run, which may be empty, unless it is known. It is copied. */
 void job_outputs_add(struct job_outputs *o, struct span job, uint64_t run, struct span text);
+
+/* Return whether the output of a run is known, even if it is empty. */
+bool job_outputs_has(const struct job_outputs *o, struct span job, uint64_t run);
 
 /* Return the escaped output of a run, or an empty span. It is valid until the next change. */
 struct span job_outputs_find(const struct job_outputs *o, struct span job, uint64_t run);

@@ -54,7 +54,9 @@ static void keep_output(const struct job_publisher *p, const struct job_run *run
 	const struct span name = span_str(p->config.name);
 	char text[JOB_OUTPUTS_ESCAPED_BYTES];
 
-	if (run != NULL && job_outputs_find(p->config.outputs, name, run->id).len == 0)
+	if (run == NULL || job_outputs_find(p->config.outputs, name, run->id).len > 0)
+		return;
+	if (job_store_output(p->config.shared, name, run->id).data != NULL)
 		job_outputs_add(p->config.outputs, name, run->id, escaped_output(p, run->id, text));
 }
 

@@ -56,7 +56,7 @@ void job_store_renew(struct shared_state *s, const struct job_store_query *q, ui
 const char *job_store_read_all(const struct shared_state *s, const struct job_store_query *q,
 			       struct job_record *all);
 
-/* Return the output of a run, or an empty span if no monitor has it. */
+/* Return the output of a run, or a span whose data is NULL if no monitor has it. */
 struct span job_store_output(const struct shared_state *s, struct span name, uint64_t run);
 
 /* Return the host of a run, or an empty span if no monitor knows it. */

@@ -57,7 +57,8 @@ static void add_run(const struct status_view *v, const struct job_run_details *d
 	char cause_text[EVENT_CAUSE_TEXT_BYTES], id[NUM_TEXT_BYTES];
 	uint64_t duration_ms = run_ms(v, run);
 
-	buf_addf(out, "<li class='row %s'>", health_names[health]);
+	id[num_put(run->id, id)] = '\0';
+	buf_addf(out, "<li class='row %s' id=run-%s>", health_names[health], id);
 	status_style_add_icon(out, health);
 	buf_add_str(out, "<div>");
 	status_html_add_date(out, run->start_ms);
@@ -68,6 +69,8 @@ static void add_run(const struct status_view *v, const struct job_run_details *d
 						 .cause = event_cause_text(cause, cause_text) });
 	else
 		buf_add_str(out, run_words(run, is_success));
+	if (d->is_output_lost)
+		buf_add_str(out, DOT "any output was lost");
 	buf_addf(out,
 		 "</p></div><svg class=bar aria-hidden=true>"
 		 "<rect height=8 width='%.1f%%'/></svg><span class=percent>",
@@ -77,7 +80,6 @@ static void add_run(const struct status_view *v, const struct job_run_details *d
 	else
 		status_columns_add_duration(out, duration_ms);
 	buf_add_str(out, "</span>");
-	id[num_put(run->id, id)] = '\0';
 	status_html_add_output(out, id, status_view_output(v, SUBJECT_JOB, d->output),
 			       style.is_open);
 	buf_add_str(out, "</li>\n");
