@@ -284,6 +284,15 @@ static void on_sent(void *arg, const struct err *error, bool is_rejected)
 	schedule_tick(alerter);
 }
 
+/* Let a warning end where the outage began that it has not outlasted, if there is one. */
+static void end_at_outage(struct incident *i, const struct alert_summary *from)
+{
+	if (from->superseded_ms == 0)
+		return;
+	i->ended_ms = from->superseded_ms;
+	i->is_superseded = true;
+}
+
 /* Decode an incident, and add the subject's current title, which is valid until a reload. */
 static struct incident describe_incident(const struct alerter *a, const struct alert_summary *from)
 {
@@ -291,6 +300,9 @@ static struct incident describe_incident(const struct alerter *a, const struct a
 	struct incident i = incident_details_decode(from);
 
 	i.title = subject_labels_find(sections, i.type, span_str(i.name)).title;
+	i.outages_ms = from->outages_ms;
+	if (i.ended_ms != 0) /* until the recovery, a receiver must take the warning for open */
+		end_at_outage(&i, from);
 	return i;
 }
 
@@ -800,6 +812,7 @@ static void visit_incident(void *arg, const struct alert_summary *from)
 	const struct incident_visitor *v = arg;
 	struct incident i = describe_incident(v->alerter, from);
 
+	end_at_outage(&i, from);
 	v->each(v->arg, &i);
 }
 
@@ -813,7 +826,8 @@ static void count_open(void *arg, const struct alert_summary *from)
 {
 	uint64_t *counts = arg;
 
-	counts[incident_details_decode(from).severity]++;
+	if (from->superseded_ms == 0)
+		counts[incident_details_decode(from).severity]++;
 }
 
 void alerter_write_metrics(const struct alerter *a, struct metrics_writer *w)

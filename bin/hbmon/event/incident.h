@@ -26,6 +26,8 @@ struct incident {
 	const char *cause, *blame; /* as in events */
 	struct span output; /* a job's output, or the reason why a probe or receiver failed */
 	uint64_t started_ms, ended_ms; /* Unix time; ended_ms is 0 while it lasts */
+	uint64_t outages_ms; /* of a warning: how long the subject was down between those times */
+	bool is_superseded; /* it is a warning, and ended_ms is when the subject went down */
 	bool is_retired; /* it ended because the subject is no longer monitored */
 	bool is_acknowledged;
 	bool is_withdrawn; /* Alertmanager must end the alert with these labels, even if it lasts */

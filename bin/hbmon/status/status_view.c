@@ -20,8 +20,7 @@
 #include "base/banned.h"
 
 enum {
-	VERDICT_NAMES_MAX = 3,
-	FLAPPING_UP_MS_MIN = 500 /* less can be the time that it took to end an incident */
+	VERDICT_NAMES_MAX = 3
 };
 
 const struct status_range status_ranges[STATUS_RANGES] = {
@@ -338,23 +337,30 @@ static void add_clause(const struct incident *i, struct buf *out)
 void status_view_add_clause(const struct status_view *v, const struct incident *i, struct buf *out)
 {
 	uint64_t end_ms = i->ended_ms != 0 ? i->ended_ms : v->now_ms, up_ms = 0;
-	struct incident flapping = *i;
+	struct incident shown = *i;
 
+	/* A warning that has outlasted an outage does not include the time of that outage. */
+	if (i->ended_ms > i->started_ms + i->outages_ms && i->outages_ms > 0 && !i->is_retired) {
+		shown.ended_ms -= i->outages_ms;
+		add_clause(&shown, out);
+		buf_add_str(out, " in total");
+		return;
+	}
 	if (strcmp(i->state, "down") == 0 && !i->is_retired)
 		up_ms = timeline_flapping_up_ms(v->timeline, i->name, i->type, i->started_ms,
 						end_ms);
-	if (up_ms < FLAPPING_UP_MS_MIN || i->type == SUBJECT_QUORUM) {
+	if (up_ms < STATUS_FLAPPING_UP_MS_MIN || i->type == SUBJECT_QUORUM) {
 		add_clause(i, out);
 		return;
 	}
 	if (i->ended_ms != 0) {
-		flapping.ended_ms = end_ms - up_ms;
-		add_clause(&flapping, out);
+		shown.ended_ms = end_ms - up_ms;
+		add_clause(&shown, out);
 		buf_add_str(out, " in total, while flapping");
 		return;
 	}
-	flapping.state = "flapping";
-	add_clause(&flapping, out);
+	shown.state = "flapping";
+	add_clause(&shown, out);
 	buf_add_str(out, ", and was down for ");
 	wording_add_duration(out, i->started_ms, end_ms - up_ms);
 	buf_add_str(out, " in total");

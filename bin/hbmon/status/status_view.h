@@ -14,7 +14,8 @@
 #include "bin/hbmon/status/timeline.h"
 
 enum {
-	STATUS_RANGES = 3
+	STATUS_RANGES = 3,
+	STATUS_FLAPPING_UP_MS_MIN = 500 /* less can be the time that it took to end an incident */
 };
 
 struct status_range {
