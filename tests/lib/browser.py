@@ -7,6 +7,7 @@ Both arguments are named pipes. Each request is one of the following, and its re
 
     open URL          load a page
     eval EXPRESSION   evaluate JavaScript in the page
+    enter             press the Enter key, and wait for the page that it opens
     no-script         disable the scripts of the pages that are loaded later
     size WIDTH HEIGHT show the pages as a phone with such a screen does
     screenshot FILE   save a PNG file
@@ -60,11 +61,18 @@ class Browser:
             pass
         return reply.get("result", reply)
 
+    def await_load(self):
+        while self.receive().get("method") != "Page.loadEventFired":
+            pass
+
     def execute(self, verb, argument):
         if verb == "open":
             self.call("Page.navigate", url=argument)
-            while self.receive().get("method") != "Page.loadEventFired":
-                pass
+            self.await_load()
+        elif verb == "enter":
+            self.call("Input.dispatchKeyEvent", type="keyDown", key="Enter", text="\r",
+                      windowsVirtualKeyCode=13)
+            self.await_load()
         elif verb == "no-script":
             self.call("Emulation.setScriptExecutionDisabled", value=True)
         elif verb == "size":

@@ -4,6 +4,8 @@
  *
  * The pages must work without JavaScript, so everything that a reader can select is a link with a
  * query string. Links are relative, so that they work behind a proxy under any path.
+ *
+ * An element that can move and contains a link or output has an ID, by which the script finds it.
  */
 #include "bin/hbmon/status/status_page.h"
 
@@ -316,8 +318,10 @@ static void add_entry(const struct page *p, const struct status_entry *entry)
 	/* The services (monitors, the quorum and receivers) are at the end of the entries. */
 	bool is_service = p->view->service_count > 0 && entry >= p->view->services;
 
-	buf_addf(p->out, "<li class='row %s%s'>", health_names[entry->health],
+	buf_addf(p->out, "<li class='row %s%s' id='", health_names[entry->health],
 		 severity_class(entry->urgency));
+	wording_add_parameter(p->out, entry->type, entry->name);
+	buf_add_str(p->out, "'>");
 	add_name(p, entry->health, &(struct incident){ .type = entry->type, .name = entry->name },
 		 status_entry_title(entry));
 	buf_add_str(
@@ -408,7 +412,9 @@ static void add_group(struct page *p, const struct status_group *g)
 	size_t shown = rows_to_show(p, g);
 	size_t omitted_problems = 0;
 
-	buf_add_str(p->out, "<section class='card group'>");
+	buf_add_str(p->out, "<section class='card group' id='group=");
+	url_encode(span_str(g->name), "-._", p->out);
+	buf_add_str(p->out, "'>");
 	add_group_head(p, g);
 	buf_add_str(p->out, "<ul>\n");
 	for (size_t i = 0; i < shown; i++)
@@ -486,6 +492,34 @@ static enum health incident_health(const struct page *p, const struct incident *
 	return i->is_acknowledged ? HEALTH_ACKNOWLEDGED : health_parse(span_str(i->state));
 }
 
+/* Return whether an incident can span several failures, and has the cause of the last one. */
+static bool has_last_cause(const struct page *p, const struct incident *i)
+{
+	uint64_t end_ms = i->ended_ms != 0 ? i->ended_ms : p->view->now_ms;
+
+	if (strcmp(i->state, "down") != 0)
+		return false;
+	if (i->type == SUBJECT_SENDER)
+		return timeline_flapping_up_ms(p->view->timeline, i->name, i->type, i->started_ms,
+					       end_ms) >= STATUS_FLAPPING_UP_MS_MIN;
+	return i->type == SUBJECT_JOB;
+}
+
+/* Return the words that say which failure of an incident its cause describes. */
+static const char *cause_label(const struct page *p, const struct incident *i)
+{
+	if (i->type == SUBJECT_PROBE && strcmp(i->state, "degraded") != 0)
+		return "at first: "; /* the outage keeps the cause with which it began */
+	return has_last_cause(p, i) ? "last failure: " : "";
+}
+
+static const char *end_label(const struct incident *i)
+{
+	if (i->is_superseded)
+		return "went down";
+	return i->is_retired ? "closed" : "resolved";
+}
+
 /* Append when an incident ended, or how long it has been open, and when it began. */
 static void add_incident_times(const struct page *p, const struct incident *incident)
 {
@@ -494,12 +528,12 @@ static void add_incident_times(const struct page *p, const struct incident *inci
 		buf_add_str(p->out, "<p class=health>open for ");
 		wording_add_duration(p->out, incident->started_ms, p->view->now_ms);
 	} else {
-		buf_add_str(p->out, incident->is_retired ? "<p>closed " : "<p>resolved ");
+		buf_addf(p->out, "<p>%s ", end_label(incident));
 		status_html_add_date(p->out, incident->ended_ms);
 	}
 	buf_add_str(p->out, "</p><p title='incident ");
 	status_html_add_text(p->out, incident->id);
-	buf_add_str(p->out, "'>began ");
+	buf_add_str(p->out, has_last_cause(p, incident) ? "'>first failure " : "'>began ");
 	status_html_add_date(p->out, incident->started_ms);
 	buf_add_str(p->out, "</p></div>");
 }
@@ -515,8 +549,8 @@ static void add_incident(void *arg, const struct incident *incident)
 
 	if (p->incident_count++ >= STATUS_PAGE_INCIDENTS_MAX)
 		return;
-	buf_addf(p->out, "<li class='row %s%s'>", health_names[health],
-		 is_open ? severity_class(urgency) : " ended");
+	buf_addf(p->out, "<li class='row %s%s' id=incident-%s>", health_names[health],
+		 is_open ? severity_class(urgency) : " ended", incident->id);
 	status_view_add_clause(p->view, incident, &clause);
 	add_name(p, health, incident, clause.data);
 	buf_release(&clause);
@@ -528,11 +562,7 @@ static void add_incident(void *arg, const struct incident *incident)
 	if (is_open && !is_subject_page(p)) {
 		buf_add_str(p->out, severity_names[incident->severity]);
 	} else {
-		/* The outage of a probe keeps the cause with which it began. */
-		const bool is_first =
-			incident->type == SUBJECT_PROBE && strcmp(incident->state, "degraded") != 0;
-
-		buf_add_str(p->out, is_first ? "at first: " : "");
+		buf_add_str(p->out, cause_label(p, incident));
 		status_html_add_cause(p->out, incident);
 	}
 	if (health == HEALTH_MAINTENANCE)

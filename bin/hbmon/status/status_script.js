@@ -26,27 +26,50 @@ function localize(root) {
 	for (const e of root.querySelectorAll('[title]')) e.title = localTime(e.title);
 }
 
+/*
+ * Return the node that is to show fresh: the one with its ID, wherever that is now, or else the next
+ * sibling of its kind that has no ID, or else a new one.
+ */
+function counterpart(fresh, byId, siblings) {
+	if (fresh.id) return byId.get(fresh.id) ?? fresh.cloneNode();
+	const i = siblings.findIndex((node) => node.nodeName === fresh.nodeName);
+	return i < 0 ? fresh.cloneNode() : siblings.splice(i, 1)[0];
+}
+
+/* Give a node these children. A moved element loses its selected text, so prefer to move text. */
+function arrange(node, children) {
+	for (const child of [...node.childNodes]) if (!children.includes(child)) child.remove();
+	for (const [i, child] of children.entries()) {
+		const isNext = child instanceof Element && child.parentNode === node;
+		while (isNext && node.childNodes[i] instanceof Text) node.childNodes[i].remove();
+		if (node.childNodes[i] !== child) node.insertBefore(child, node.childNodes[i]);
+	}
+}
+
 /* Change only the nodes that differ, so that the focus and selected text survive. */
-function patch(node, fresh) {
+function patch(node, fresh, byId) {
 	if (node.isEqualNode(fresh)) return;
-	if (node.nodeName !== fresh.nodeName || !node.attributes) return node.replaceWith(fresh);
+	if (!node.attributes) {
+		node.nodeValue = fresh.nodeValue;
+		return;
+	}
 	for (const { name } of [...node.attributes])
 		if (!fresh.hasAttribute(name)) node.removeAttribute(name);
 	for (const { name, value } of fresh.attributes) node.setAttribute(name, value);
-	const children = [...node.childNodes];
-	const wanted = [...fresh.childNodes];
-	for (const [i, child] of wanted.entries())
-		if (children[i]) patch(children[i], child);
-		else node.append(child);
-	for (const child of children.slice(wanted.length)) child.remove();
+	const siblings = [...node.childNodes].filter((child) => !child.id);
+	const children = [...fresh.childNodes].map((child) => counterpart(child, byId, siblings));
+	arrange(node, children);
+	for (const [i, child] of children.entries()) patch(child, fresh.childNodes[i], byId);
 }
 
 function setIcon(root) {
 	document.querySelector('link').href = root.querySelector('link').href;
 }
 
-/* Output stays open and keeps its scroll position, even if its row has moved. */
+/* A row keeps the focus, and its output stays open and scrolled, even if the row has moved. */
 function show(page) {
+	const byId = new Map([...main.querySelectorAll('[id]')].map((node) => [node.id, node]));
+	const focused = document.activeElement;
 	const offsets = new Map();
 	localize(page);
 	for (const box of page.querySelectorAll('details')) {
@@ -54,7 +77,8 @@ function show(page) {
 		box.open = chosen.get(box.id) ?? (box.open || !!old?.open);
 		offsets.set(box.id, old?.lastChild.scrollTop ?? 0);
 	}
-	patch(main, page.querySelector('main'));
+	patch(main, page.querySelector('main'), byId);
+	if (focused !== document.activeElement) focused.focus({ preventScroll: true });
 	for (const box of main.querySelectorAll('details'))
 		box.lastChild.scrollTop = offsets.get(box.id);
 	document.title = page.title;

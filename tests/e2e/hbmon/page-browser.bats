@@ -128,6 +128,90 @@ looks()
 	reads main '* UTC*Job other has failed*was killed*Latest runs*'
 }
 
+# refreshed SELECTOR PATTERN: like reads, but first make the page update itself.
+refreshed()
+{
+	browser eval 'void update()' >/dev/null
+	reads "$@"
+}
+
+# is_current: succeed if the updated page has the elements of a newly loaded one, in their order.
+is_current()
+{
+	local outline='[...document.querySelectorAll("main *")].map(e => e.tagName + e.id).join()'
+	local updated
+
+	updated=$(browser eval "$outline")
+	browser open "$page/"
+	assert_equal "$updated" "$(browser eval "$outline")"
+}
+
+@test "hbmon: when rows move, the focus and the selected text stay with their subjects" {
+	local focus='document.activeElement.textContent'
+
+	for name in a b c d; do
+		add_job "$name"
+		[ "$name" != d ] || echo 'group = other' >>hbmon.conf
+	done
+	serve --flap-half-life 0
+	for name in a b c d; do
+		run_job "$name" fine 0
+	done
+	wait_until 60 shows '' 'Everything is up'
+	start_browser
+	browser open "$page/"
+	element '.group [href$="job=b"]' 'focus()'
+	run_job a broken 1 # the row above leaves, and the groups change places
+	wait_until 120 refreshed '#incidents' '*Job a has failed*'
+	assert_equal "$(browser eval "$focus")" b
+	run_job b broken 1 # the row itself moves to the problems
+	wait_until 120 refreshed '#incidents' '*Job b has failed*'
+	assert_equal "$(browser eval "$focus")" b
+	is_current
+
+	element '#incidents [href$="job=a"]' 'focus()'
+	browser eval 'getSelection().selectAllChildren(document.activeElement)'
+	run_job c broken 1 # a new incident appears above
+	wait_until 120 refreshed '#incidents' '*Job c has failed*'
+	assert_equal "$(browser eval "$focus + ', ' + getSelection()")" \
+		'Job a has failed, Job a has failed'
+	browser enter
+	reads h1 'Job a has failed'
+	run -1 grep -iE 'Content.Security.Policy|Uncaught' browser.log
+}
+
+@test "hbmon: a warning is shown as ended while the outage after it lasts" {
+	degrade_then_fail
+	start_browser
+	browser open "$page/"
+	reads '#incidents' 'Probe web is down*open for*Probe web was degraded for *went down 2*'
+	screenshot superseded
+}
+
+@test "hbmon: the incident of a job labels its last failure and its first" {
+	fail_twice
+	start_browser
+	browser open "$page/?job=backup"
+	reads '#incidents' '*last failure: it exited with status 2*first failure 2*'
+	screenshot failed-twice
+}
+
+@test "hbmon: after a crash of the monitor, a run says that its output was lost" {
+	crash_after_successes
+	start_browser
+	browser open "$page/?job=backup"
+	reads '#runs li:nth-child(2)' '*it succeeded · any output was lost*'
+	screenshot lost-output
+}
+
+@test "hbmon: after a freeze of the monitor, the bar still has the failure before it" {
+	freeze_after_failure
+	start_browser
+	browser open "$page/?sender=web&range=1h"
+	assert_equal "$(element '.bar .down' 'offsetWidth > 0')" true
+	reads 'li .percent' '[0-9]*.*%'
+}
+
 @test "hbmon: a critical failure is on the first screen, with its present cause" {
 	{
 		printf '%s\n' '[probe *]' 'interval = 200ms' 'timeout = 30s'

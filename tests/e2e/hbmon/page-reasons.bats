@@ -74,7 +74,7 @@ load page
 	hbmon set -l "$monitor" backup maintenance=on until=+2h
 	read -r ended end < <(curl -sf "$page/status.json" |
 		jq -r '.incidents[0].ended + " " + .subjects[0].maintenance_until')
-	shows '' "resolved <time>$(date -ud "$ended" '+%F %T') UTC</time>.*began <time>"
+	shows '' "resolved <time>$(date -ud "$ended" '+%F %T') UTC</time>.*first failure <time>"
 	grep -q "maintenance</span> until <time>$(date -ud "$end" '+%F %T') UTC<" page.html
 }
 

@@ -58,3 +58,73 @@ start_isolated()
 	run -3 inside hbmon run -n backup --to "$monitor" --spool . -- sh -c 'echo s3cret; exit 3'
 	wait_until 60 has backup down exit:3
 }
+
+# --- Situations that both the page's markup and a browser are tested in.
+
+# answer COMMAND: make the checks of the probe web run this command.
+answer()
+{
+	echo "$1" >new
+	mv new answer
+}
+
+# degrade_then_fail [LINE...]: start a monitor with these further lines of hbmon.conf, and a probe
+# that is degraded and then down.
+degrade_then_fail()
+{
+	answer 'sleep 1.1'
+	printf '%s\n' '[probe web]' "target = exec:sh $PWD/answer" 'interval = 100ms' \
+		'timeout = 30s' 'max-latency = 1s' 'fall = 1' 'rise = 1' "$@" >hbmon.conf
+	serve --flap-half-life 0
+	wait_until 60 shows '' 'name>Probe web is degraded'
+	answer 'exit 7'
+	wait_until 60 shows '' 'name>Probe web is down'
+}
+
+# fail_twice: start a monitor with a job whose two runs have failed differently.
+fail_twice()
+{
+	add_job backup
+	serve
+	run_job backup first 1
+	wait_until 60 shows '' 'open for'
+	run_job backup second 2
+	wait_until 60 shows job=backup 'id=incidents.*status 2'
+}
+
+# crash_after_successes: restart a monitor with SIGKILL after a job has printed one, two and three.
+crash_after_successes()
+{
+	add_job backup
+	mkdir state
+	serve --state state
+	run_job backup one 0
+	wait_until 60 grep -q one state/events
+	run_job backup two 0
+	run_job backup three 0
+	kill -KILL "$watcher"
+	wait "$watcher" || :
+	serve --state state
+}
+
+# freeze_after_failure: let a sender fail, and then stop the monitor while five minutes pass.
+freeze_after_failure()
+{
+	needs_program faketime
+	: >hbmon.conf
+	mkdir state
+	echo +0 >clock
+	FAKETIME_TIMESTAMP_FILE=$PWD/clock FAKETIME_NO_CACHE=1 FAKETIME_DONT_FAKE_MONOTONIC=1 \
+		ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0 \
+		LD_PRELOAD=$(faketime now printenv LD_PRELOAD) serve --state state
+	send web
+	wait_until 60 shows '' 'Everything is up'
+	kill -KILL "$sender"
+	wait_until 60 shows '' 'Sender web is down'
+	kill -STOP "$watcher"
+	echo +300 >new
+	mv new clock
+	kill -CONT "$watcher"
+	send web # its event makes the monitor notice the freeze
+	wait_until 60 shows '' 'health>up<\|health>flapping<'
+}

@@ -103,7 +103,7 @@ report_has()
 	wait_until 60 report_has '.[0] | .acknowledged_ms > 0 and .down_ms >= .acknowledged_ms'
 	hbmon set -l "$monitor" web maintenance=on
 	agree maintenance 0 ok ''
-	grep -q "<li class='row maintenance'>.*in maintenance.*open for" page.html
+	grep -q "<li class='row maintenance'.*in maintenance.*open for" page.html
 }
 
 @test "hbmon: the page and report exclude the time when the monitor was not running" {

@@ -116,7 +116,7 @@ static void test_status_page__texts_are_escaped_and_failures_come_first(void **s
 	assert_int_equal(count(&w.page, "<img"), 0);
 	assert_int_equal(count(&w.page, "at fault: &quot;&amp;"), 1);
 	assert_int_equal(count(&w.page, "<pre>&lt;/pre&gt;\n?\tx\n</pre>"), 1);
-	assert_int_equal(count(&w.page, "group=z%27%3E%3Cimg%3E'>"), 1);
+	assert_int_equal(count(&w.page, "&amp;group=z%27%3E%3Cimg%3E'>"), 1);
 	assert_int_equal(count(&w.page, "Sender &lt;script&gt;&#39; is down</h1>"), 1);
 	bad = strstr(w.page.data, "name>&lt;script&gt;&#39;<");
 	good = strstr(w.page.data, "name>a<");
@@ -148,7 +148,7 @@ static void test_status_page__a_link_selects_one_subject_whatever_its_name(void 
 		(void)snprintf(text, sizeof(text), "sender=%s", names[i][1]);
 		render(&w, text);
 		assert_int_equal(count(&w.page, " is down</h1>"), 1);
-		assert_int_equal(count(&w.page, "<li class='row down critical'>"), 1);
+		assert_int_equal(count(&w.page, "<li class='row down critical'"), 1);
 		assert_int_equal(count(&w.json, "\"type\":\"sender\""), 1);
 	}
 	render(&w, "job=..");
@@ -183,13 +183,13 @@ static void test_status_page__omitted_subjects_are_counted(void **state)
 		change(&w, name, i < 9970 ? PEER_UP : PEER_DOWN);
 	}
 	render(&w, "");
-	assert_int_equal(count(&w.page, "<li class='row down critical'>"),
+	assert_int_equal(count(&w.page, "<li class='row down critical'"),
 			 STATUS_PAGE_GROUP_ROWS_MAX);
 	assert_int_equal(count(&w.page, "9980 not shown, 10 with a problem."), 1);
 	assert_true(w.page.size < 100000);
 	render(&w, "group=");
-	assert_int_equal(count(&w.page, "<li class='row down critical'>"), 30);
-	assert_int_equal(count(&w.page, "<li class='row up'>"),
+	assert_int_equal(count(&w.page, "<li class='row down critical'"), 30);
+	assert_int_equal(count(&w.page, "<li class='row up'"),
 			 STATUS_PAGE_ROWS_MAX - 30 + 1); /* and the monitor */
 	assert_int_equal(count(&w.page, "9500 not shown, none with a problem."), 1);
 	assert_int_equal(count(&w.json, "\"type\":\"sender\""), 10000);
@@ -211,8 +211,8 @@ static void test_status_page__a_critical_failure_precedes_any_number_of_warnings
 	render(&w, "");
 	assert_int_equal(count(&w.page, "Sender z is down</h1>"), 1);
 	assert_int_equal(count(&w.page, "<b>13</b> down (warning)"), 1);
-	assert_int_equal(count(&w.page, "<li class='row down critical'>"), 1);
-	assert_int_equal(count(&w.page, "<li class='row down warning'>"), 13);
+	assert_int_equal(count(&w.page, "<li class='row down critical'"), 1);
+	assert_int_equal(count(&w.page, "<li class='row down warning'"), 13);
 	assert_ptr_equal(strstr(w.page.data, "class=name>"), strstr(w.page.data, "class=name>z<"));
 	assert_true(strstr(w.page.data, "name>a2<") < strstr(w.page.data, "name>a10<"));
 	assert_true(strstr(w.page.data, "group=z'") < strstr(w.page.data, "group=a'"));
@@ -273,7 +273,7 @@ static void test_status_page__omitted_groups_are_counted(void **state)
 	render(&w, "");
 	assert_int_equal(count(&w.page, "<h3>"), STATUS_PAGE_GROUPS_MAX);
 	assert_int_equal(count(&w.page, "3 more groups"), 1);
-	assert_int_equal(count(&w.page, "<li class='row down critical'>"), 1);
+	assert_int_equal(count(&w.page, "<li class='row down critical'"), 1);
 	buf_release(&config);
 	end(&w);
 }
