@@ -258,13 +258,17 @@ static enum exit_code store_failure(struct attempts *a)
 	return code == EXIT_YES && !is_ours ? EXIT_NO : code;
 }
 
-/* Store the run as done, and let its steps expire with it. */
+/* Store the run as done, with a digest of its input, and let its steps expire with it. */
 static enum exit_code store_final(struct attempts *a)
 {
-	enum exit_code code = store_state(a, REQUEST_DONE);
-	uint64_t lease = request_record_lease(a->record);
+	enum exit_code code;
+	uint64_t lease;
 	bool is_ours;
 
+	if (!a->record->has_steps)
+		key_variables_add_stream(a->run, input_relay_digest(&a->command.input));
+	code = store_state(a, REQUEST_DONE);
+	lease = request_record_lease(a->record);
 	if (code != EXIT_YES || !a->record->has_steps)
 		return code;
 	(void)run_index_remove(a->run); /* or a later run does */
@@ -449,6 +453,7 @@ static void init_command(struct attempts *a)
 	struct once_command *c = &a->command;
 
 	command_init(c, a->call->options, a->run->key);
+	input_relay_start_digest(&c->input);
 	c->run = (struct recorded_run){ .argv = a->call->argv,
 					.grace_ms = CLAIM_GRACE_MS_MAX,
 					.liveness_fd = store_options_liveness(options),

@@ -16,7 +16,9 @@
  *   such a variable.
  * - So does a regular file on standard input, in the calls that have one at offset 0, unless the
  *   key has steps or a slot. If that file has data, it also disagrees with a result that was made
- *   without any file. A terminal, /dev/null and a pipe are all alike.
+ *   without any input.
+ * - A done key without steps is also bound to the bytes that its command has read from a pipe or
+ *   here-document. They are compared only before a replay, and only if the call has any input.
  * - A later call runs, waits or replays only if it agrees with every attempt since then. Otherwise,
  *   it exits with status 122.
  * - --diverge NAME= excuses that variable in that call. It never lets a later call pass. Nor does
@@ -298,6 +300,21 @@ enum exit_code once_call_clear_key(struct once_call *call, bool *is_clear)
 	return EXIT_YES;
 }
 
+/* Decide on a replay, unless the result was made from other piped input than this call has. */
+static enum exit_code replay_if_same_input(struct once_call *call)
+{
+	const bool may_warn = !call->is_quiet || isatty(STDERR_FILENO);
+	bool is_same;
+	const int error = key_variables_compare_stream(&call->run, may_warn, &is_same);
+
+	if (error < 0)
+		return command_report_errno(call->run.key, "cannot read input", error);
+	if (is_same)
+		return conclude(call, ONCE_REPLAYED, (enum exit_code)call->run.record.code);
+	call->conflict = (struct variable_conflict){ .is_input = true, .is_stream = true };
+	return conclude(call, ONCE_VARIABLE_DIFFERS, EXIT_KEY_REUSED);
+}
+
 /*
  * Act on the record that was last read: refuse, replay, wait, clean up, or run the command. Return
  * the exit status. EXIT_YES without call->result asks the caller to read the record again.
@@ -325,7 +342,7 @@ static enum exit_code advance(struct once_call *call, struct waiter *waiter)
 	if (verdict == ONCE_REUSED || verdict == ONCE_VARIABLE_DIFFERS)
 		return conclude(call, verdict, EXIT_KEY_REUSED);
 	if (verdict == ONCE_REPLAYED)
-		return conclude(call, verdict, (enum exit_code)record->code);
+		return replay_if_same_input(call);
 	if (verdict == ONCE_IN_DOUBT)
 		return conclude(call, verdict, EXIT_UNKNOWN);
 	if (verdict == ONCE_BUSY)

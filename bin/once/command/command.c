@@ -88,18 +88,14 @@ enum exit_code command_read_input(const struct command_options *o, bool is_quiet
 	return report_input(r == 0 ? replace_input(input) : r);
 }
 
-enum command_input command_examine_input(int wait_ms)
+bool command_input_has_piped_data(void)
 {
-	struct pollfd input = { .fd = STDIN_FILENO, .events = POLLIN };
 	struct stat st;
 	int size;
 
-	if (fd_stat(input.fd, &st) < 0 || !(S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode)))
-		return COMMAND_INPUT_REPEATABLE;
-	if (poll(&input, 1, wait_ms) <= 0)
-		return COMMAND_INPUT_IDLE;
-	return ioctl(input.fd, FIONREAD, &size) == 0 && size == 0 ? COMMAND_INPUT_REPEATABLE
-								  : COMMAND_INPUT_HAS_DATA;
+	if (fd_stat(STDIN_FILENO, &st) < 0 || !(S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode)))
+		return false;
+	return ioctl(STDIN_FILENO, FIONREAD, &size) == 0 && size > 0;
 }
 
 uint64_t command_fingerprint(char *const *argv, const char *match, struct span input)

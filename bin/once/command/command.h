@@ -40,14 +40,8 @@ enum exit_code command_read_input(const struct command_options *o, bool is_quiet
 /* Like command_read_input, for a caller that does not need the bytes and is not quiet. */
 enum exit_code command_save_input(const struct command_options *o);
 
-enum command_input {
-	COMMAND_INPUT_REPEATABLE, /* not a pipe or a socket, or one that is empty and closed */
-	COMMAND_INPUT_IDLE,
-	COMMAND_INPUT_HAS_DATA
-};
-
-/* Examine standard input without consuming it. Wait at most wait_ms while it is idle. */
-enum command_input command_examine_input(int wait_ms);
+/* Return whether standard input is a pipe or socket in which data is waiting. */
+bool command_input_has_piped_data(void);
 
 /* Return the fingerprint of a command, which is never 0. match may be NULL. */
 uint64_t command_fingerprint(char *const *argv, const char *match, struct span input);
@@ -99,7 +93,7 @@ struct once_command {
 	int output_error; /* negative errno from forwarding the output, or 0 */
 	uint64_t retry; /* the number of retries so far */
 	struct output_capture ends[2]; /* private; of stdout and stderr, for has_retry_text */
-	struct input_relay input; /* private */
+	struct input_relay input;
 	int64_t input_offsets[COMMAND_INPUT_FDS]; /* private; by descriptor, and -1 if not a file */
 };
 

@@ -8,24 +8,30 @@
  * A variable without an entry was unset. Words such as $NF in an awk program therefore take no
  * space, and a record that has lost its hashes refuses a value instead of accepting every value.
  *
- * Three kinds of entry are optional, because older records lack them. They are compared only if
+ * Four kinds of entry are optional, because older records lack them. They are compared only if
  * they exist:
  *
  * - A variable such as SECRET_NAME or MAX_TOKENS, which has an entry even if it is unset.
  * - The file on standard input, under the name "<".
+ * - What the command has read from a pipe or here-document, under the name "|". A second entry,
+ *   "|#", has a number instead of a hash: twice the size, plus 1 if the input ended there.
  * - The working directory of an item that is a relative path, under the name ".HOST".
  */
 #include "bin/once/variables/key_variables.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/num.h"
+#include "cli/stdin_wait.h"
 #include "codec/hash/xxh.h"
 #include "codec/wire_buf.h"
 #include "os/fd.h"
+#include "os/log.h"
 #include "process/relay/credentials.h"
 #include "bin/once/variables/variables.h"
 
@@ -41,6 +47,8 @@ enum {
 };
 
 #define INPUT_ENTRY_NAME "<"
+#define STREAM_ENTRY_NAME "|"
+#define STREAM_SIZE_ENTRY_NAME "|#"
 
 /* The bits of a fingerprint into which 1.0.0-rc.8 has mixed the values of the variables. */
 #define MIXED_BITS (UINT64_MAX >> 16)
@@ -246,7 +254,8 @@ bool key_variables_agree_on_input(const struct once_run *run, struct variable_co
 	const struct stored_variable stored = find_stored(run, SPAN_LITERAL(INPUT_ENTRY_NAME));
 	const struct span name = SPAN_LITERAL("STDIN");
 	/* An attempt that has left no result must not keep the user from adding the file. */
-	const bool lacked_file = run->record.lacks_file && run->record.state == REQUEST_DONE;
+	const bool lacked_file = run->record.lacks_file && run->record.state == REQUEST_DONE &&
+				 !find_stored(run, SPAN_LITERAL(STREAM_ENTRY_NAME)).has_entry;
 	struct input input;
 
 	if ((!stored.has_entry && !lacked_file) || once_run_exempts_variable(run, name))
@@ -285,6 +294,71 @@ void key_variables_add_input(struct once_run *run)
 	run->record.lacks_file = input.kind == INPUT_NO_FILE;
 	if (input.text[0] != '\0')
 		add_optional(run, span_str(input.text));
+}
+
+/* --- Piped input. */
+
+static uint64_t stream_value(const struct once_run *run, uint64_t hash)
+{
+	char text[INPUT_TEXT_BYTES];
+
+	(void)snprintf(text, sizeof(text), STREAM_ENTRY_NAME "=%" PRIx64, hash);
+	return once_run_hash(run, span_str(text));
+}
+
+void key_variables_add_stream(struct once_run *run, struct input_digest digest)
+{
+	if (digest.size == 0)
+		return;
+	add_entry(run, SPAN_LITERAL(STREAM_ENTRY_NAME), stream_value(run, digest.hash));
+	add_entry(run, SPAN_LITERAL(STREAM_SIZE_ENTRY_NAME),
+		  2 * digest.size + (digest.has_ended ? 1 : 0));
+}
+
+/* Consume and hash at most max bytes of standard input. Return 0 or a negative errno. */
+static int digest_input(const char *key, uint64_t max, bool may_warn, struct input_digest *out)
+{
+	struct pollfd input = { .fd = STDIN_FILENO, .events = POLLIN };
+	struct xxh *hash = xxh_new(XXH_3);
+	char piece[PIECE_BYTES];
+	uint64_t size = 0;
+	int64_t n = 0;
+
+	for (; size < max; size += (uint64_t)n) {
+		if (may_warn && poll(&input, 1, STDIN_WAIT_MS) == 0) {
+			log_warning_hint(
+				LOG_TEXT("%s: already done; waiting for standard input, to "
+					 "compare it",
+					 key),
+				"if this call has no input, add </dev/null");
+			may_warn = false;
+		}
+		n = fd_read(STDIN_FILENO, piece, num_min(max - size, sizeof(piece)));
+		if (n <= 0)
+			break;
+		xxh_add(hash, span_of(piece, (size_t)n));
+	}
+	*out = (struct input_digest){ .size = size, .hash = xxh_value(hash) };
+	xxh_free(hash);
+	return n < 0 && n != -EBADF ? (int)n : 0; /* nohup makes a terminal unreadable */
+}
+
+int key_variables_compare_stream(const struct once_run *run, bool may_warn, bool *is_same)
+{
+	const struct stored_variable value = find_stored(run, SPAN_LITERAL(STREAM_ENTRY_NAME));
+	const uint64_t extent = find_stored(run, SPAN_LITERAL(STREAM_SIZE_ENTRY_NAME)).value;
+	const uint64_t size = extent / 2;
+	const bool has_ended = extent % 2 != 0;
+	struct input_digest digest = {};
+	int error = 0;
+
+	/* If the first input has ended, one more byte shows that it was only a prefix. */
+	if (value.has_entry && !isatty(STDIN_FILENO) &&
+	    !once_run_exempts_variable(run, SPAN_LITERAL("STDIN")))
+		error = digest_input(run->key, has_ended ? size + 1 : size, may_warn, &digest);
+	*is_same = digest.size == 0 ||
+		   (digest.size == size && stream_value(run, digest.hash) == value.value);
+	return error;
 }
 
 /* --- The working directory. */

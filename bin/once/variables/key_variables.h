@@ -8,6 +8,7 @@
 #ifndef ONCE_VARIABLES_KEY_VARIABLES_H
 #define ONCE_VARIABLES_KEY_VARIABLES_H
 
+#include "process/relay/input_relay.h"
 #include "bin/once/record/run.h"
 
 struct variable_conflict {
@@ -15,7 +16,8 @@ struct variable_conflict {
 	bool has_several_values; /* the earlier attempts disagree, so no value matches */
 	bool is_input; /* the difference is in standard input, which --diverge calls `name` */
 	bool lacked_file; /* with is_input: the result was made without a file */
-	bool is_directory; /* likewise, in the working directory */
+	bool is_stream; /* with is_input: the result was made from a pipe or here-document */
+	bool is_directory; /* the difference is in the working directory */
 };
 
 /*
@@ -45,9 +47,20 @@ void key_variables_add_input(struct once_run *run);
 
 /*
  * Like key_variables_agree, for that file. Unless it is empty, it also conflicts with a result that
- * was made without a file. Any other input agrees.
+ * was made without a file or piped input. Any other input agrees.
  */
 bool key_variables_agree_on_input(const struct once_run *run, struct variable_conflict *out);
+
+/* Record what the command of a finished run has read from a pipe or here-document, if anything. */
+void key_variables_add_stream(struct once_run *run, struct input_digest digest);
+
+/*
+ * If such input is recorded, consume as much of this call's, and set *is_same to whether it has the
+ * same bytes. A terminal, empty input and input that --diverge excuses count as the same. If
+ * may_warn is set, report a long wait. Return 0 or a negative errno.
+ */
+[[nodiscard]] int key_variables_compare_stream(const struct once_run *run, bool may_warn,
+					       bool *is_same);
 
 /*
  * Describe the working directory like a variable that has the name of this host, so that other

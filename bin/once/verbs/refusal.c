@@ -280,7 +280,7 @@ static bool check_input(const struct step_line *line)
 	 * that a retry could not get again.
 	 */
 	if (kind_of(line, STDIN_FILENO) != STREAM_PIPE) {
-		if (o->retries == 0 || command_examine_input(0) != COMMAND_INPUT_HAS_DATA)
+		if (o->retries == 0 || !command_input_has_piped_data())
 			return true;
 	}
 	return refuse(line,

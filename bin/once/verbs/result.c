@@ -138,12 +138,24 @@ static enum exit_code refuse_changed_input(struct once_call *call)
 	char age[NUM_TEXT_BYTES];
 
 	format_age(r, age);
+	if (call->conflict.is_stream) {
+		log_error_hint(
+			LOG_TEXT("%s: the command has already run with other input from a pipe or "
+				 "here-document (%s, %s ago)",
+				 call->run.key, r->where, age),
+			"move a producer into -c, as in -c 'PRODUCER | COMMAND', so that its "
+			"failure counts; if the command needs no input, add </dev/null; only if "
+			"the work is the same, add --diverge STDIN=; to run it again, choose "
+			"another key, or first run: %s",
+			hint_for_verb(&call->run, "forget", RUNBOOK_SCRIPT));
+		return EXIT_KEY_REUSED;
+	}
 	if (call->conflict.lacked_file) {
 		log_error_hint(
 			LOG_TEXT(
 				"%s: the command ran without a file as standard input (%s, %s ago)",
 				call->run.key, r->where, age),
-			"if it needs no input, add </dev/null; if a pipe gave it the same data, "
+			"if it needs no input, add </dev/null; only if the work is the same, "
 			"add --diverge STDIN=; to run it with this file, choose another key, or "
 			"first run: %s",
 			hint_for_verb(&call->run, "forget", RUNBOOK_SCRIPT));

@@ -25,10 +25,6 @@
 
 #include "base/banned.h"
 
-enum {
-	CLOSE_WAIT_MS = 1000 /* cron gives each job an empty pipe, and closes it a moment later */
-};
-
 /* The table below describes each option. */
 struct run_config {
 	struct once_options common;
@@ -72,13 +68,7 @@ static enum exit_code prepare_input(const struct run_config *c, struct once_call
 		call->base_print = xxh3(span_str(path_name(args[0])),
 					command_fingerprint(args + 1, c->match, buf_span(&input)));
 	buf_release(&input);
-	if (code != EXIT_YES || c->command.retries == 0)
-		return code;
-	if (command_examine_input(CLOSE_WAIT_MS) == COMMAND_INPUT_REPEATABLE)
-		return code;
-	log_error_hint("--retries cannot repeat input from a pipe",
-		       "if the command reads it, add --stdin; otherwise, add </dev/null");
-	return EXIT_USAGE;
+	return code;
 }
 
 /* Return the STATUS of --keep, or 0. Higher ones report crashes, refusals and signals. */

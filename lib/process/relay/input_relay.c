@@ -1,5 +1,6 @@
 /*
- * Relays standard input to a command through a pipe, so that a retry can get the same input.
+ * Relays standard input to a command through a pipe, so that a retry can get the same input, and
+ * so that what the command has read can be hashed.
  *
  * The relay copies the next piece of input into the pipe without consuming it, with tee(2) or
  * MSG_PEEK. Only after the command has read the copy does the relay consume those bytes and save
@@ -8,7 +9,8 @@
  * Each piece fills the pipe, whose capacity is set to match, so the pipe becomes writable when the
  * command reads. With a piece of one page, that means that it has read everything. Larger pieces
  * are cheaper, but if the command takes only a part of one, no event tells when it has taken the
- * rest. A timer then stands in for that event, and all later pieces are smaller.
+ * rest. A timer then stands in for that event. It is late by at most an eighth of the time that the
+ * command has needed for the piece.
  */
 #include "process/relay/input_relay.h"
 
@@ -23,15 +25,18 @@
 
 #include "base/mem.h"
 #include "base/num.h"
+#include "codec/hash/xxh.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
 
 constexpr size_t KEPT_BYTES = 1 << 20;
 constexpr size_t PIECE_BYTES_MIN = PIPE_BUF;
-constexpr size_t PIECE_BYTES_MAX = 1 << 16; /* the default capacity of a pipe */
-constexpr long PAUSE_NS_MIN = 100'000;
-constexpr long PAUSE_NS_MAX = 100'000'000;
+constexpr size_t COPIED_BYTES = 1 << 16; /* the largest piece that passes through memory */
+constexpr size_t PIECE_BYTES_MAX = 1 << 18; /* pipes count against a quota of the user */
+constexpr uint64_t PAUSE_NS_MIN = 100'000;
+constexpr uint64_t PAUSE_NS_MAX = 100'000'000;
+constexpr uint64_t PAUSE_DIVISOR = 8;
 
 static bool is_stream_socket(int fd)
 {
@@ -62,7 +67,7 @@ static void end_input(struct input_relay *r, int error)
 	fd_release(r->write_fd);
 	fd_release(r->timer_fd);
 	r->write_fd = r->timer_fd = -1;
-	r->pause_ns = 0;
+	r->paused_ns = 0;
 	if (r->error == 0)
 		r->error = error;
 }
@@ -78,6 +83,8 @@ static size_t choose_piece_size(const struct input_relay *r)
 {
 	size_t size = r->piece_max, available;
 
+	if (r->kind != INPUT_RELAY_PIPE || is_piece_stored(r))
+		size = num_min(size, COPIED_BYTES);
 	if (size == PIECE_BYTES_MIN || r->kind == INPUT_RELAY_FILE)
 		return size;
 	if (is_piece_stored(r))
@@ -92,7 +99,7 @@ static size_t choose_piece_size(const struct input_relay *r)
 /* Copy the next piece into the empty pipe. Return its size, 0 at the end, or a negative errno. */
 static int64_t copy_piece(struct input_relay *r)
 {
-	char piece[PIECE_BYTES_MAX];
+	char piece[COPIED_BYTES];
 	const char *data = piece;
 	size_t size = choose_piece_size(r);
 	int64_t n;
@@ -121,17 +128,40 @@ static int64_t copy_piece(struct input_relay *r)
 	return n == 0 ? -EAGAIN : n;
 }
 
-/* Move bytes from the stream into memory. Do not wait if another process has taken them. */
-static void keep(struct input_relay *r, size_t size)
+/* Hash bytes that were removed from the stream, and save them while there is room. */
+static void keep(struct input_relay *r, struct span bytes)
 {
-	char piece[PIECE_BYTES_MAX];
+	if (r->hash != NULL)
+		xxh_add(r->hash, bytes);
+	r->removed_size += bytes.len;
+	if (r->is_lost)
+		return;
+	if (bytes.len <= buf_left(&r->kept)) {
+		buf_add(&r->kept, bytes);
+		return;
+	}
+	r->is_lost = true;
+	/* The input is large, so let the producer get further ahead. A failure only costs time. */
+	if (r->kind == INPUT_RELAY_PIPE && fcntl(STDIN_FILENO, F_GETPIPE_SZ) < (int)PIECE_BYTES_MAX)
+		(void)fcntl(STDIN_FILENO, F_SETPIPE_SZ, (int)PIECE_BYTES_MAX);
+}
 
-	if (unread_bytes(STDIN_FILENO) == 0 || fd_read(STDIN_FILENO, piece, size) != (int64_t)size)
-		end_input(r, -EIO);
-	else if (r->is_lost || size > buf_left(&r->kept))
-		r->is_lost = true;
-	else
-		buf_add(&r->kept, span_of(piece, size));
+/* Remove bytes from the stream. Do not wait if another process has taken them. */
+static void remove_from_stream(struct input_relay *r, size_t size)
+{
+	char piece[COPIED_BYTES];
+
+	while (size > 0) {
+		const size_t part = num_min(size, sizeof(piece));
+
+		if (unread_bytes(STDIN_FILENO) == 0 ||
+		    fd_read(STDIN_FILENO, piece, part) != (int64_t)part) {
+			end_input(r, -EIO);
+			return;
+		}
+		keep(r, span_of(piece, part));
+		size -= part;
+	}
 }
 
 /* Record that the command has read the offered piece, except for its last `unread` bytes. */
@@ -140,34 +170,32 @@ static void consume(struct input_relay *r, size_t unread)
 	const size_t size = r->offered_size - num_min(unread, r->offered_size);
 
 	if (size > 0 && !is_piece_stored(r))
-		keep(r, size);
+		remove_from_stream(r, size);
 	r->offered_size -= size;
 	r->position += (int64_t)size;
 }
 
-/* Start the timer, for twice as long as before. Without a timer, the caller polls without pause. */
+/* Start the timer. Without a timer, the caller polls without pause. */
 static void start_pause(struct input_relay *r)
 {
-	struct itimerspec pause = { .it_value.tv_nsec = PAUSE_NS_MIN };
+	const uint64_t pause_ns =
+		num_min(num_max(r->paused_ns / PAUSE_DIVISOR, PAUSE_NS_MIN), PAUSE_NS_MAX);
+	const struct itimerspec pause = { .it_value.tv_nsec = (long)pause_ns };
 
-	if (r->pause_ns > 0)
-		pause.it_value.tv_nsec = (long)num_min(2 * (uint64_t)r->pause_ns, PAUSE_NS_MAX);
 	if (r->timer_fd < 0)
 		r->timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
-	r->pause_ns =
-		timerfd_settime(r->timer_fd, 0, &pause, NULL) < 0 ? 0 : pause.it_value.tv_nsec;
+	r->paused_ns =
+		timerfd_settime(r->timer_fd, 0, &pause, NULL) < 0 ? 0 : r->paused_ns + pause_ns;
 }
 
 /*
  * Prepare to wait for a command whose pipe is neither full nor empty, because it has read only a
  * part of the piece, or has enlarged the pipe.
  */
-static void await_rest(struct input_relay *r)
+static void await_rest(struct input_relay *r, size_t unread)
 {
-	if (r->capacity > PIECE_BYTES_MIN)
-		r->piece_max = r->capacity / 2;
-	if (resize_pipe(r, PIECE_BYTES_MIN) == 0)
-		r->pause_ns = 0; /* the rest fills the pipe again */
+	if (unread <= PIECE_BYTES_MIN && resize_pipe(r, PIECE_BYTES_MIN) == 0)
+		r->paused_ns = 0; /* the rest fills the pipe again */
 	else
 		start_pause(r);
 }
@@ -193,11 +221,59 @@ void input_relay_init(struct input_relay *r)
 		r->kind = INPUT_RELAY_FILE;
 }
 
+void input_relay_start_digest(struct input_relay *r)
+{
+	struct stat st;
+
+	if (fd_stat(STDIN_FILENO, &st) < 0)
+		return;
+	/* A shell passes a here-document either as a pipe or as a deleted file. */
+	if (!S_ISFIFO(st.st_mode) && !S_ISSOCK(st.st_mode) && st.st_nlink > 0)
+		return;
+	input_relay_init(r); /* it has kept nothing yet */
+	r->hash = xxh_new(XXH_3);
+}
+
+/* Hash the part of a file that the last attempt has read. */
+static struct input_digest digest_file(const struct input_relay *r)
+{
+	char piece[COPIED_BYTES];
+	struct input_digest digest = {};
+	int64_t n;
+
+	for (;;) {
+		const int64_t left = r->position - (int64_t)digest.size;
+
+		n = fd_read_at(STDIN_FILENO, piece, sizeof(piece),
+			       (uint64_t)r->start + digest.size);
+		if (n <= 0 || left <= 0)
+			break;
+		n = n < left ? n : left;
+		xxh_add(r->hash, span_of(piece, (size_t)n));
+		digest.size += (uint64_t)n;
+	}
+	digest.hash = xxh_value(r->hash);
+	digest.has_ended = n == 0;
+	return digest;
+}
+
+struct input_digest input_relay_digest(const struct input_relay *r)
+{
+	if (r->hash == NULL)
+		return (struct input_digest){};
+	if (r->kind == INPUT_RELAY_FILE)
+		return digest_file(r);
+	return (struct input_digest){ .size = r->removed_size,
+				      .hash = xxh_value(r->hash),
+				      .has_ended = r->has_ended };
+}
+
 void input_relay_release(struct input_relay *r)
 {
 	if (r->kind == INPUT_RELAY_FILE && r->position > 0 && !has_moved(r))
 		(void)lseek(STDIN_FILENO, r->position, SEEK_CUR); /* the file is seekable */
 	buf_release(&r->kept);
+	xxh_free(r->hash);
 }
 
 /* Return a read-only copy of a small input file, in memory, or -1. */
@@ -220,7 +296,7 @@ static int copy_file(void)
 
 int input_relay_open(struct input_relay *r)
 {
-	int ends[2];
+	int ends[2], error;
 
 	r->write_fd = r->timer_fd = -1;
 	r->piece_max = PIECE_BYTES_MAX;
@@ -250,12 +326,15 @@ int input_relay_open(struct input_relay *r)
 	r->write_fd = ends[1];
 	if (fcntl(r->write_fd, F_SETFL, O_NONBLOCK) < 0) /* the command may shrink the pipe */
 		return -errno;
-	return resize_pipe(r, PIECE_BYTES_MIN);
+	error = resize_pipe(r, PIECE_BYTES_MIN);
+	if (error == 0) /* a command may test at its start whether input is waiting */
+		input_relay_advance(r);
+	return error;
 }
 
 struct pollfd input_relay_event(const struct input_relay *r)
 {
-	if (r->pause_ns > 0)
+	if (r->paused_ns > 0)
 		return (struct pollfd){ .fd = r->timer_fd, .events = POLLIN };
 	/* Wait for standard input only if the command needs a new piece from the stream. */
 	if (r->write_fd < 0 || r->offered_size > 0 || is_piece_stored(r))
@@ -272,11 +351,12 @@ void input_relay_advance(struct input_relay *r)
 	if (r->write_fd < 0)
 		return; /* another process has taken the input */
 	if (unread > 0) {
-		await_rest(r);
+		await_rest(r, unread);
 		return;
 	}
-	r->pause_ns = 0;
+	r->paused_ns = 0;
 	n = copy_piece(r);
+	r->has_ended |= n == 0;
 	if (n > 0)
 		r->offered_size = (size_t)n;
 	else if (n != -EAGAIN && n != -EINTR)
@@ -304,12 +384,15 @@ bool input_relay_has_read_stream(const struct input_relay *r)
 /* Withdraw the rest of the piece, so that a background process cannot read it too. */
 static void withdraw_piece(struct input_relay *r)
 {
-	char piece[PIECE_BYTES_MAX];
 	int64_t unread = 0;
 
 	end_input(r, 0);
-	if (unread_bytes(r->child_fd) > 0)
+	if (unread_bytes(r->child_fd) > 0) {
+		char *piece = mem_alloc(PIECE_BYTES_MAX);
+
 		unread = fd_read(r->child_fd, piece, r->offered_size);
+		mem_free(piece);
+	}
 	consume(r, unread > 0 ? (size_t)unread : 0);
 	r->offered_size = 0;
 }

@@ -35,13 +35,33 @@ struct input_relay {
 	int write_fd; /* -1 after the end of the input */
 	size_t offered_size; /* bytes in the command's pipe that have not been consumed */
 	size_t capacity; /* of that pipe; 0 if it is unknown */
-	size_t piece_max; /* lowered whenever the command reads only a part of a piece */
+	size_t piece_max; /* lowered if the pipe cannot grow */
 	int timer_fd; /* -1 until the first pause */
-	long pause_ns; /* of the timer; 0 unless it stands in for an event of the pipe */
+	uint64_t
+		paused_ns; /* for this piece; 0 unless the timer stands in for an event */
+	struct xxh *hash; /* NULL without a digest */
+	uint64_t removed_size; /* bytes that all attempts together have removed from a stream */
+	bool has_ended; /* the stream has nothing after those bytes */
 	int error;
 };
 
+/* Identifies the bytes that a command has read. */
+struct input_digest {
+	uint64_t size;
+	uint64_t hash; /* XXH3 */
+	bool has_ended; /* the input is known to have nothing after them */
+};
+
 void input_relay_init(struct input_relay *r);
+
+/*
+ * If standard input is a pipe, a socket or a here-document, relay it and compute its digest. Call
+ * this before the first attempt, for a zeroed or an initialized relay.
+ */
+void input_relay_start_digest(struct input_relay *r);
+
+/* Return that digest; call this once, after the last attempt. Its size is 0 if there is none. */
+struct input_digest input_relay_digest(const struct input_relay *r);
 
 /* Also advance a file past what the last attempt has read, unless its offset has changed. */
 void input_relay_release(struct input_relay *r);

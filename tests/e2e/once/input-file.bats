@@ -70,11 +70,10 @@ setup()
 	run -122 once "${job[@]}" <b.sql
 }
 
-@test "input file: pipes, lists, slots and runbooks are not compared" {
+@test "input file: lists, slots and runbooks are not compared" {
 	local file
 
 	for file in a.sql b.sql; do
-		once pipe -- cat < <(cat "$file")
 		once --slot 366d slot -- cat <"$file"
 		once runbook -- sh -c 'cat; once step a -- true' <"$file"
 		printf 'first\n%s\n' "$file" >list
@@ -89,7 +88,7 @@ setup()
 
 	: >empty
 	once null -- cat </dev/null
-	echo a | once pipe -- cat
+	true | once pipe -- cat
 	once --stdin saved -- cat </dev/null
 	for key in null pipe saved; do
 		run -122 once "$key" -- cat <a.sql
