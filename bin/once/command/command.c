@@ -384,14 +384,41 @@ enum exit_code command_probe(struct once_command *c)
 	return answer;
 }
 
+/* Say so if only the lack of a text of --retry-if-output keeps an attempt from being retried. */
+static void report_mismatch(struct once_command *c, struct attempt_facts attempt)
+{
+	const struct opt_texts *texts = &c->options->retry_texts;
+	const unsigned code = attempt.result.code;
+	enum recorded_end end;
+
+	if (code == EXIT_NOT_FOUND || code == EXIT_NOT_RUNNABLE)
+		return; /* a command that cannot be started is never retried */
+	attempt.has_retry_text = true;
+	if (c->has_reported_mismatch || attempt_judge(c->options, &attempt, &end) != ATTEMPT_RETRY)
+		return;
+	c->has_reported_mismatch = true;
+	log_error("%s: not retried after status %u: its output has no text of --retry-if-output",
+		  c->name, code);
+	for (size_t i = 0; i < texts->count; i++) {
+		if (strpbrk(texts->items[i], "|*[\\^$") == NULL)
+			continue;
+		log_hint("that text is not a pattern; for A or B, write: --retry-if-output A "
+			 "--retry-if-output B");
+		return;
+	}
+}
+
 enum attempt_verdict command_judge(struct once_command *c, enum attempt_kind kind)
 {
 	const struct attempt_facts attempt = { .kind = kind,
 					       .result = c->result,
 					       .retry = c->retry,
 					       .has_retry_text = c->has_retry_text };
+	const enum attempt_verdict verdict = attempt_judge(c->options, &attempt, &c->result.end);
 
-	return attempt_judge(c->options, &attempt, &c->result.end);
+	if (verdict == ATTEMPT_LAST)
+		report_mismatch(c, attempt);
+	return verdict;
 }
 
 bool command_has_same_input(const struct once_command *c)

@@ -89,6 +89,7 @@ struct once_command {
 	struct output_capture out, err; /* the start of stdout, and the end of stderr */
 	struct recorded_result result;
 	bool has_retry_text; /* its output has a text of --retry-if-output */
+	bool has_reported_mismatch; /* private; a step judges its last attempt twice */
 	int input_error; /* negative errno from relaying the input, or 0; already logged */
 	int output_error; /* negative errno from forwarding the output, or 0 */
 	uint64_t retry; /* the number of retries so far */
@@ -128,7 +129,10 @@ char **command_probe_words(const struct command_options *o, struct arena *arena,
 enum exit_code command_probe_answer(const struct recorded_result *r, bool has_written_errors);
 void command_report_inconclusive(const char *name, const struct recorded_result *r);
 
-/* Apply attempt_judge to the latest attempt, and correct c->result.end accordingly. */
+/*
+ * Apply attempt_judge to the latest attempt, and correct c->result.end accordingly. Report a
+ * failure that is not retried because no text of --retry-if-output has matched.
+ */
 enum attempt_verdict command_judge(struct once_command *c, enum attempt_kind kind);
 
 /*

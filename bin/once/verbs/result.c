@@ -308,8 +308,11 @@ enum exit_code result_report(struct once_call *call, enum exit_code code, struct
 				"for a log, add >&2; for data, give future jobs the whole "
 				"pipeline, with -c 'COMMAND >FILE'");
 		break;
-	case ONCE_UNDECIDED:
 	case ONCE_BUSY:
+		if (call->has_default_wait)
+			log_hint("to wait for that run, add --wait TIME before the key");
+		break;
+	case ONCE_UNDECIDED:
 		break;
 	}
 	return code;

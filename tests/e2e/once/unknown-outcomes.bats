@@ -169,6 +169,18 @@ load ../../lib/runbook
 	effects_are pay
 }
 
+@test "hints: a second replica is told to add --wait, unless it has chosen how to wait" {
+	runbook <<<'act migrate'
+	hold_at migrate
+	call 75
+	assert_stderr_has 'add --wait'
+	call 75 --no-wait
+	[[ $stderr != *--wait* ]]
+	rm migrate.hold
+	call 0 --wait 1m
+	effects_are migrate
+}
+
 @test "--status-fd: an outcome that cannot be written is an error" {
 	run -74 once --status-fd 5 r -- true 5>/dev/full
 	run_is 'done'
