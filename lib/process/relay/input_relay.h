@@ -37,8 +37,7 @@ struct input_relay {
 	size_t capacity; /* of that pipe; 0 if it is unknown */
 	size_t piece_max; /* lowered if the pipe cannot grow */
 	int timer_fd; /* -1 until the first pause */
-	uint64_t
-		paused_ns; /* for this piece; 0 unless the timer stands in for an event */
+	uint64_t paused_ns; /* for this piece; 0 unless the timer stands in for an event */
 	struct xxh *hash; /* NULL without a digest */
 	uint64_t removed_size; /* bytes that all attempts together have removed from a stream */
 	bool has_ended; /* the stream has nothing after those bytes */
