@@ -13,6 +13,7 @@
 #include "bin/hbmon/cluster/failure_marks.h"
 #include "bin/hbmon/cluster/maintenance.h"
 #include "bin/hbmon/job/undeclared_job.h"
+#include "bin/hbmon/status/status_source.h"
 
 #include "base/banned.h"
 
@@ -124,6 +125,16 @@ static void apply(void *arg, struct subject *s)
 		write_name(request, subject_name(s));
 }
 
+/* Write a selected name that is declared, but is not a subject yet because it has had no event. */
+static void write_declared(void *arg, const struct status_entry *entry)
+{
+	struct operator_request *r = arg;
+
+	if (entry->subject == NULL &&
+	    subject_labels_select(r->pattern, entry->name, &entry->labels))
+		write_name(r, entry->name);
+}
+
 /* Write the name of the monitor that the request names. It may not be a subject yet. */
 static void write_monitor(struct operator_request *r)
 {
@@ -143,6 +154,8 @@ bool operator_requests_apply(struct operator_requests *o, struct span request, s
 		return false;
 	subject_table_each(o->config.subjects, apply, &r);
 	if (r.kind == MAINTAIN) {
+		status_source_each(&(struct status_source){ .subjects = o->config.subjects },
+				   write_declared, &r);
 		write_monitor(&r);
 		/* The subject that a mistyped name was meant for would go on alerting. */
 		if (r.count == 0 && r.for_ms > 0 && maintenance_is_name(r.pattern))

@@ -100,6 +100,23 @@ has_no_condition()
 	hbmon set --listen "$monitor" gone maintenance=off
 }
 
+@test "hbmon: maintenance accepts every name that hbmon status lists, also before its first event" {
+	printf '%s\n' '[sender a]' '[sender b]' 'group = web' >hbmon.conf
+	add_job backup
+	mkdir state
+	watch --config hbmon.conf --state state --detect 10m
+	assert_equal "$(hbmon status --listen "$monitor" | cut -f 1 | sort | xargs)" 'a b backup'
+	for name in a backup; do
+		run_tool hbmon set --listen "$monitor" "$name" maintenance=on until=+1h
+		assert_status 0
+		assert_output_is "$name"
+	done
+	assert_equal "$(hbmon set --listen "$monitor" group=web maintenance=on until=+1h)" b
+	send a --interval 1m
+	hbmon wait --listen "$monitor" -w 60 a
+	assert_equal "$(hbmon status --listen "$monitor" a | cut -f 8)" maintenance
+}
+
 @test "hbmon: maintenance suspends the retries of a hook, also across restarts" {
 	mkdir state
 	mkfifo gate
