@@ -45,7 +45,8 @@ readme_line()
 # shellcheck disable=SC2016 # a text of the page
 @test "README: the lines that wait and report are those that the guides' tests run" {
 	assert_equal "$(readme_line REDIS_URL)" "$(doc_block wait-and-retry '"$REDIS_URL"')"
-	assert_equal "$(readme_line --pid)" "$(doc_block wait-and-retry './server & hbmon')"
+	assert_equal "$(readme_line --pid)" \
+		"$(doc_block wait-and-retry './server & hbmon' | tail -n 1)"
 	assert_equal "$(readme_line 'hbmon run')" "$(doc_block watch '-- ./backup')"
 }
 

@@ -33,6 +33,22 @@ start_process()
 	sh -c "$line; status=\$?; kill \$!; exit \$status"
 }
 
+@test "wait guide and manual: an old server on the port does not pass for the new one" {
+	local line port
+
+	port=$(free_port)
+	touch health
+	python3 -m http.server -b 127.0.0.1 "$port" >log 2>&1 3>&- 4>&- &
+	hbmon wait "127.0.0.1:$port"
+	echo 'touch started; exec sleep 5 >log 2>&1 3>&- 4>&-' | install /dev/stdin server
+	for line in "$(doc_block wait-and-retry './server & hbmon wait')" \
+		"$(man_block hbmon-wait.1 './server & hbmon wait')"; do
+		run -1 sh -c "${line//8080/$port}"
+		assert_output_is "port $port is in use"
+		[ ! -e started ]
+	done
+}
+
 @test "wait guide: --unless waits for a job that is done, and gives up on one that has failed" {
 	local line
 
