@@ -20,6 +20,7 @@
 #include "os/cancel.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "os/log.h"
 #include "process/child_run.h"
 #include "process/reap.h"
 #include "process/shell.h"
@@ -120,6 +121,13 @@ struct live_check check_runner_shell_check(struct arena *arena, const char *text
 	return (struct live_check){ .argv = argv,
 				    .is_shell_text = true,
 				    .output = CHECK_OUTPUT_INIT };
+}
+
+void check_runner_explain_status(const struct live_check *check, unsigned code)
+{
+	if (check->is_shell_text && code == EXIT_NOT_FOUND)
+		log_hint("if the missing command is a function of your shell, first run: "
+			 "export -f FUNCTION");
 }
 
 /*

@@ -37,6 +37,9 @@ struct check_runner {
 /* Return the check for a shell text. Its words belong to the arena. */
 struct live_check check_runner_shell_check(struct arena *arena, const char *text);
 
+/* Log a hint if a check's exit status may be due to a shell function that is not exported. */
+void check_runner_explain_status(const struct live_check *check, unsigned code);
+
 /*
  * Initialize the private members, and block the signals. Return 0 or a negative errno. Release the
  * runner in either case.

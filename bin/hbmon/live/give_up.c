@@ -84,6 +84,7 @@ enum exit_code give_up_run_command(struct give_up *g, struct check_runner *runne
 	    (result->code == EXIT_NOT_RUNNABLE || result->code == EXIT_NOT_FOUND)) {
 		log_error("cannot run the command of --unless: exit status %u", result->code);
 		check_output_show_end(&g->unless.output);
+		check_runner_explain_status(&g->unless, result->code);
 		return (enum exit_code)result->code;
 	}
 	return EXIT_YES;

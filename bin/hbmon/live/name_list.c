@@ -131,6 +131,12 @@ static bool resembles_address(struct span text)
 	return colon < rest.len;
 }
 
+/* Return whether text is tcp:[HOST:]PORT, as wait-on writes a port. */
+static bool lacks_slashes(struct span text)
+{
+	return span_starts(text, SPAN_LITERAL("tcp:")) && !is_url(text);
+}
+
 static int refuse(struct err *err, const char *why, const char *hint)
 {
 	return err_set_hinted(err, -EINVAL, why, "%s", hint);
@@ -153,6 +159,10 @@ static int check_name(const struct live_names *names, struct span text, struct e
 			      "write a URL, such as postgres://HOST:PORT");
 	if (names->is_source_inferred && span_starts(text, SPAN_LITERAL("exec:")))
 		return refuse(err, "a name is never run as a command", command_hint);
+	if (names->is_source_inferred && lacks_slashes(text))
+		return refuse(err, "a URL needs // after its scheme",
+			      "write tcp://HOST:PORT; to ask a monitor about this name, add "
+			      "--listen ADDRESS");
 	/* A valid HOST:PORT has already been expanded to a URL. */
 	if (names->expands_addresses && !is_url(text) && resembles_address(text))
 		return refuse(err, "not a valid HOST:PORT",
@@ -239,7 +249,8 @@ int live_names_add(struct live_names *names, struct span text, struct err *err)
 	struct url_host host;
 	int r;
 
-	if (!names->expands_addresses || url_parse_host(text, &host) != NULL || host.port == 0)
+	if (!names->expands_addresses || lacks_slashes(text) ||
+	    url_parse_host(text, &host) != NULL || host.port == 0)
 		return add_name(names, text, false, err);
 	buf_add_str(&url, "tcp://");
 	buf_add(&url, text);

@@ -29,6 +29,7 @@ struct live_name {
 	char *text;
 	char *shown; /* without the secrets of a URL */
 	char *cause; /* why it is not live; never NULL */
+	uint16_t http_status; /* if its latest check has failed for its status; otherwise 0 */
 	bool is_expanded; /* the user wrote HOST:PORT, and text is tcp://HOST:PORT */
 	struct live_health health;
 	bool has_verdict; /* in the latest round */

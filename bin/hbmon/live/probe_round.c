@@ -103,6 +103,11 @@ static void fail_round(const struct target *t, const struct probe_result *result
 	struct probe_round *r = t->round;
 
 	(void)err_set(&r->failure, 0, "cannot check %s: %s", t->name->shown, result->detail.text);
+	(void)err_hint(&r->failure, 0, "%s", result->detail.hint);
+	if (result->cause.kind == CAUSE_EXIT && result->cause.status == EXIT_NOT_FOUND)
+		(void)err_hint(&r->failure, 0,
+			       "exec: runs /bin/sh; to wait for a shell function, use "
+			       "export -f FUNCTION, and then: hbmon until -c FUNCTION");
 	r->has_failed = true;
 	r->queue_head = NULL;
 	loop_stop(r->loop);
@@ -144,6 +149,7 @@ static void add_check(struct target *target, const struct probe_result *result)
 	name->has_verdict =
 		live_health_add(&name->health, has_passed, target->spec->rise, target->spec->fall);
 	live_name_set_cause(name, cause_of(name, result, has_passed));
+	name->http_status = result->cause.kind == CAUSE_HTTP_STATUS ? result->cause.status : 0;
 	if (!name->has_verdict) {
 		loop_timer_set(target->recheck, target->started_ms + target->spec->interval_ms);
 		return;

@@ -203,6 +203,15 @@ static bool is_any_failing(const struct live_names *names)
 	return false;
 }
 
+/* A status of 4xx comes from a server that is up, so waiting may never help. */
+static void log_status_hint(const struct live_name *name)
+{
+	if (name->http_status >= 400 && name->http_status < 500)
+		log_hint("the server responds; check the path and the credentials, or, if this "
+			 "status means that it is ready, add --http-status %u",
+			 name->http_status);
+}
+
 /* Log why each name that is not live is awaited, unless that has been logged already. */
 static void log_awaited(struct live_names *names, const char *hint)
 {
@@ -214,6 +223,7 @@ static void log_awaited(struct live_names *names, const char *hint)
 
 		if (state == LIVE_DROPPED && name->logged != state) {
 			log_error("waiting for %s: %s", name->shown, name->cause);
+			log_status_hint(name);
 			has_logged = true;
 		}
 		name->logged = state;
@@ -237,8 +247,10 @@ static void log_unready(const struct live_names *names, const char *when)
 		bool is_blamed =
 			has_dropped ? name->health.state == LIVE_DROPPED : !name->has_verdict;
 
-		if (is_blamed)
-			log_error("%s is not live%s: %s", name->shown, when, name->cause);
+		if (!is_blamed)
+			continue;
+		log_error("%s is not live%s: %s", name->shown, when, name->cause);
+		log_status_hint(name);
 	}
 }
 

@@ -45,6 +45,7 @@ static void log_latest_failure(const struct until *u, const char *context)
 {
 	log_error("%s: exit status %u", context, u->failed_code);
 	check_output_show_end(&u->failed_output);
+	check_runner_explain_status(&u->check, u->failed_code);
 }
 
 static void announce(void *arg)
@@ -91,8 +92,8 @@ static enum exit_code report_not_run(const struct until *u, int error)
 	(void)child_explain(program, error, &err);
 	if (error == -ENOENT && err.hint[0] == '\0' && (is_cut || strchr(program, '/') == NULL))
 		(void)err_hint(&err, error,
-			       "for shell syntax such as ! or |, a builtin, or the body of a "
-			       "function, write: hbmon until -c 'TEXT'");
+			       "for shell syntax such as ! or |, a builtin, or a function after "
+			       "export -f FUNCTION, write: hbmon until -c 'TEXT'");
 	log_error_cause(&err, "cannot run %s", u->program.text);
 	return exit_not_run(error);
 }

@@ -17,6 +17,7 @@
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "base/num.h"
 #include "base/printable.h"
@@ -147,6 +148,11 @@ static void fail_to_start(struct probe_attempt *a, int error)
 	} else if (is_denied && is_ping) {
 		end_attempt(a, PROBE_UNCHECKED, CAUSE_START_FAILED,
 			    "this user may not send pings (see net.ipv4.ping_group_range)");
+		(void)err_hint(&a->result.detail, 0,
+			       "check a port instead, as in tcp://HOST:22; or, if no other "
+			       "group needs pings, let root run: "
+			       "sysctl net.ipv4.ping_group_range='%u %u'",
+			       getegid(), getegid());
 	} else {
 		end_with_errno(a, PROBE_UNCHECKED, CAUSE_START_FAILED, error);
 	}
