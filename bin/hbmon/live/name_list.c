@@ -110,7 +110,8 @@ static bool is_pattern(struct span text)
 
 static bool is_url(struct span text)
 {
-	return url_split(text).scheme != URL_NO_SCHEME || probe_url_is_socket(text);
+	return memmem(text.data, text.len, "://", strlen("://")) != NULL ||
+	       probe_url_is_socket(text);
 }
 
 /*
@@ -202,7 +203,7 @@ static char *without_secrets(struct span text)
 
 	if (is_url(text) ? probe_url_is_socket(text) : !redact_has_keyword(text))
 		return mem_copy(text.data, text.len);
-	redacted = redact_address(text);
+	redacted = redact_address(probe_url_skip_jdbc(text));
 	return mem_copy(redacted.text, strcspn(redacted.text, "?"));
 }
 

@@ -37,6 +37,7 @@ struct target {
 	uint64_t started_ms;
 	bool started_alone;
 	unsigned warnings; /* of its previous check, to recognize new ones */
+	bool was_login_refused; /* likewise */
 };
 
 struct probe_round {
@@ -48,6 +49,7 @@ struct probe_round {
 	size_t undecided;
 	size_t unrunnable; /* verdicts for which the shell could not run the command */
 	bool has_tls_name; /* a name can use the TLS options, so those that cannot ignore them */
+	bool accepts_refused_login;
 	bool has_failed;
 	struct err failure;
 };
@@ -139,8 +141,14 @@ static void add_check(struct target *target, const struct probe_result *result)
 {
 	struct probe_round *round = target->round;
 	struct live_name *name = target->name;
-	bool has_passed = result->outcome == PROBE_PASSED || result->outcome == PROBE_DEGRADED;
+	const bool is_excused = result->is_login_refused && round->accepts_refused_login;
+	const bool has_passed =
+		result->outcome == PROBE_PASSED || result->outcome == PROBE_DEGRADED || is_excused;
 
+	if (is_excused && !target->was_login_refused)
+		log_warning("%s is up, but refuses the login: %s", name->shown,
+			    result->detail.text);
+	target->was_login_refused = is_excused;
 	/* Log the detail, with all its warnings, if one of them is new since the last check. */
 	if ((result->warnings & ~target->warnings) != 0)
 		log_warning("%s: %s", name->shown, result->detail.text);
@@ -201,7 +209,7 @@ static int check_template(const char *template, size_t count, struct err *err)
 {
 	/* Otherwise a name could choose the kind of check, and so run a command. */
 	if (!probe_spec_is_command(template) && url_scheme(template) == URL_NO_SCHEME &&
-	    !probe_url_is_socket(span_str(template)))
+	    !probe_url_is_supported(span_str(template)))
 		return err_set_hinted(err, -EINVAL,
 				      "--probe must begin with SCHEME://, unix: or exec:",
 				      "for example, use 'http://{}/health' or 'tcp://{}:22'");
@@ -268,6 +276,7 @@ int probe_round_open(struct probe_round **out, const struct probe_round_config *
 	int error = template == NULL ? 0 : check_template(template, names->count, err);
 
 	round->loop = config->loop;
+	round->accepts_refused_login = config->settings->accepts_refused_login;
 	round->runner = probe_runner_new(round->loop);
 	probe_runner_contain_commands(round->runner, config->watchdog);
 	round->dispatch = loop_timer_new(round->loop, dispatch, round);

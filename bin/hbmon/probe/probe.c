@@ -23,6 +23,7 @@
 #include "bin/hbmon/action/command_check.h"
 #include "bin/hbmon/notify/wording.h"
 #include "bin/hbmon/probe/probe_chain.h"
+#include "bin/hbmon/probe/probe_mysql.h"
 
 #include "base/banned.h"
 
@@ -51,6 +52,7 @@ struct probe_runner {
 	struct resolver *resolver;
 	struct child_loop *children; /* created on first use */
 	struct http_loop *http; /* likewise */
+	struct probe_mysql mysql;
 	struct watchdog *watchdog; /* or NULL */
 	struct probe *checks;
 	struct probe_survivor *survivors;
@@ -74,9 +76,11 @@ struct probe {
 	unsigned tries;
 	uint64_t start_us, start_stalled_ms;
 	struct probe_chain *chain; /* or NULL */
+	const struct mysql_account *account; /* whose login it waits for, or NULL */
 	struct child_task *task; /* or NULL */
 	struct watchdog_entry *watched; /* or NULL */
 	struct probe_result start_failure; /* why the command was not started */
+	struct probe_result login_result;
 	struct buf output;
 	struct probe_result waiting_result; /* a failure that waits for the canary */
 	uint64_t waiting_since_us; /* when it began to wait, or 0 */
@@ -334,10 +338,26 @@ static void on_end(void *arg)
 	if (p->chain != NULL) {
 		probe_chain_finish(p->chain, &result);
 		p->chain = NULL;
+	} else if (p->spec->url.scheme == URL_MYSQL) {
+		result = p->login_result;
+		p->account = NULL; /* an unfinished login is left to the next check */
 	} else {
 		result = p->start_failure;
 	}
 	finish(p, &result);
+}
+
+/* End the checks that wait for a login to MySQL. */
+static void on_login(void *arg, const struct mysql_account *account,
+		     const struct probe_result *result)
+{
+	const struct probe_runner *r = arg;
+
+	for (struct probe *p = r->checks; p != NULL; p = p->next)
+		if (p->account == account) {
+			p->login_result = *result;
+			loop_timer_set(p->timer, loop_now_ms(r->loop));
+		}
 }
 
 /* --- Survivors. */
@@ -510,6 +530,14 @@ static void start_try(struct probe *p)
 			loop_timer_set(p->timer, loop_now_ms(runner->loop));
 		return;
 	}
+	if (p->spec->url.scheme == URL_MYSQL) {
+		p->account = probe_mysql_start(&runner->mysql, &p->spec->url, p->spec->timeout_ms,
+					       &p->login_result);
+		loop_timer_set(p->timer, p->account == NULL
+						 ? loop_now_ms(runner->loop)
+						 : p->start_us / 1000 + p->spec->timeout_ms);
+		return;
+	}
 	/* Create the HTTP client on first use. */
 	if (runner->http == NULL && probe_kind_uses_curl(probe_kind_of(p->spec->url.scheme)) &&
 	    http_loop_open(&runner->http, runner->loop, NULL) < 0)
@@ -537,6 +565,7 @@ struct probe_runner *probe_runner_new(struct loop *loop)
 
 	r->loop = loop;
 	r->resolver = resolver_new(loop);
+	r->mysql = (struct probe_mysql){ .loop = loop, .on_login = on_login, .arg = r };
 	r->tick = loop_timer_new(loop, on_tick, r);
 	r->tick_ms = UINT64_MAX;
 	r->canary_timer = loop_timer_new(loop, on_canary_due, r);
@@ -562,6 +591,7 @@ void probe_runner_free(struct probe_runner *r)
 		free_check(r->checks);
 	while (r->survivors != NULL)
 		free_survivor(r->survivors);
+	probe_mysql_release(&r->mysql);
 	resolver_free(r->resolver);
 	http_loop_free(r->http);
 	loop_timer_free(r->tick);

@@ -7,7 +7,7 @@
  *	exec:COMMAND		passes if the shell command exits with status 0
  *
  * A check holds memory and descriptors only while it runs, and shares no connection, TLS session or
- * cached address with earlier checks.
+ * cached address with earlier checks. The exception is a login to MySQL; see probe_mysql.h.
  *
  *	runner = probe_runner_new(loop);
  *	check = probe_start(runner, spec, on_done, me);

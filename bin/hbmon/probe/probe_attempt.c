@@ -655,6 +655,21 @@ void probe_attempt_start(struct probe_attempt *a, const struct probe_step *step,
 		stream_watch(a->stream, is_ping ? LOOP_READABLE : LOOP_WRITABLE);
 }
 
+struct probe_result probe_attempt_explain(const struct address *address, int error,
+					  bool is_from_network)
+{
+	const struct probe_step step = { .url.scheme = URL_TCP };
+	struct probe_attempt a = { .address = *address,
+				   .phase = PROBE_PHASE_CONNECT,
+				   .step = &step };
+
+	if (is_from_network)
+		fail_to_connect(&a, error);
+	else
+		fail_to_start(&a, error);
+	return a.result;
+}
+
 void probe_attempt_expire(struct probe_attempt *a)
 {
 	struct http_exchange *exchange = a->exchange;

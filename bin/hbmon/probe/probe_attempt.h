@@ -67,6 +67,10 @@ struct probe_attempt {
 void probe_attempt_start(struct probe_attempt *a, const struct probe_step *step,
 			 const struct address *address);
 
+/* Return the result of a TCP connection that has failed with a negative errno. */
+struct probe_result probe_attempt_explain(const struct address *address, int error,
+					  bool is_from_network);
+
 /* End an unfinished attempt as timed out, without calling on_done. */
 void probe_attempt_expire(struct probe_attempt *a);
 

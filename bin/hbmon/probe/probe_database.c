@@ -22,6 +22,17 @@ struct span probe_database_parameter(const struct url *url, const char *name, st
 	return fallback;
 }
 
+size_t probe_database_count(const struct url *url, const char *name)
+{
+	struct span query = url->query, value, key;
+	size_t count = 0;
+
+	while (query.len > 0 && span_cut(&query, '&', &value))
+		if (span_cut(&value, '=', &key) && span_equal(key, span_str(name)))
+			count++;
+	return count;
+}
+
 const char *probe_database_check_url(struct span text, const struct url *url)
 {
 	/* In USER:12?34@HOST, the query is the rest of a password, and has no parameter. */
@@ -32,6 +43,8 @@ const char *probe_database_check_url(struct span text, const struct url *url)
 	if (has_at_sign(url->authority) || has_at_sign(url->path) || has_at_sign(url->fragment) ||
 	    has_at_sign(first_name))
 		return "in a user or password, write / as %2F, ? as %3F, # as %23 and @ as %40";
+	if (probe_database_count(url, "host") > 1) /* libpq uses the last, and SQLAlchemy all */
+		return "host= is repeated; write HOST:PORT,HOST:PORT before the database";
 	return NULL;
 }
 

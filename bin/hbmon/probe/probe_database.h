@@ -27,9 +27,12 @@ typedef enum probe_verdict probe_database_fn(const struct url *url, struct span 
 /* Return the last value of a query parameter, still percent-encoded, or otherwise the fallback. */
 struct span probe_database_parameter(const struct url *url, const char *name, struct span fallback);
 
+/* Return how often the query has a parameter. */
+size_t probe_database_count(const struct url *url, const char *name);
+
 /*
- * Return NULL, or the reason why the text of url cannot be used: it has a control character, or a
- * part of its password would be taken for the host or the database.
+ * Return NULL, or the reason why the text of url cannot be used: it has a control character, it
+ * repeats host=, or a part of its password would be taken for the host or the database.
  */
 const char *probe_database_check_url(struct span text, const struct url *url);
 

@@ -4,7 +4,6 @@
 #include "bin/hbmon/probe/probe_kind.h"
 
 #include "base/array.h"
-#include "bin/hbmon/probe/probe_mysql.h"
 #include "bin/hbmon/probe/probe_postgres.h"
 #include "bin/hbmon/probe/probe_redis.h"
 
@@ -16,7 +15,7 @@ static const struct probe_kind kinds[] = {
 	[URL_ICMP] = { .goal = PROBE_GOAL_ECHO },
 	[URL_TCP] = { .goal = PROBE_GOAL_CONNECTION },
 	[URL_POSTGRES] = { PROBE_GOAL_DATABASE, .converse = probe_postgres_converse },
-	[URL_MYSQL] = { PROBE_GOAL_DATABASE, .converse = probe_mysql_converse },
+	[URL_MYSQL] = { .goal = PROBE_GOAL_DATABASE },
 	[URL_REDIS] = { PROBE_GOAL_DATABASE, .converse = probe_redis_converse },
 	[URL_REDISS] = { PROBE_GOAL_DATABASE, .has_tls = true, .converse = probe_redis_converse },
 	[URL_HTTP] = { PROBE_GOAL_RESPONSE, .curl_scheme = URL_HTTP },

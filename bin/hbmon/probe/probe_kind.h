@@ -31,7 +31,7 @@ struct probe_kind {
 	bool has_tls; /* the target itself; plain HTTP can still be redirected to TLS */
 	enum probe_dialog dialog;
 	enum url_scheme curl_scheme; /* what libcurl speaks on the socket, or URL_NO_SCHEME */
-	probe_database_fn *converse; /* for PROBE_GOAL_DATABASE */
+	probe_database_fn *converse; /* for PROBE_GOAL_DATABASE, except MySQL */
 };
 
 /* Return the kind for any scheme. The result is static, and never NULL. */

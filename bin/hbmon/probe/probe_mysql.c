@@ -1,53 +1,43 @@
 /*
- * Conducts a login to a MySQL or MariaDB server that is meant to be denied, and judges the replies.
+ * Parses the URL of a MySQL or MariaDB server, and decides when a check may log in there.
  *
- * The packets are defined in MySQL's "Client/Server Protocol", under "Connection Phase". Reading
- * the greeting would show that the server is ready. But a connection that ends before its login
- * counts as an error of the client's host, and after max_connect_errors of them, the server bans
- * that host. A denied login does not count. It never uses the URL's user, whose account the server
- * could lock after a few wrong passwords.
+ * Only a successful login is harmless. The server bans a host whose connections end before their
+ * login, and can lock an account after failed logins. MySQL's plugin connection_control delays each
+ * further login, and holds its connection even if the client has left. An account therefore has one
+ * login at a time, which may outlast its check, and a refused login is not repeated soon.
  */
 #include "bin/hbmon/probe/probe_mysql.h"
 
-#include "base/array.h"
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "net/sql/sql_dial.h"
+#include "os/clock.h"
+#include "bin/hbmon/probe/mysql_login.h"
 
 #include "base/banned.h"
 
-#define USER "hbmon-probe"
+static constexpr uint64_t LOGIN_MS = 300000; /* after which a login is abandoned */
+static constexpr uint64_t REFUSAL_MS = 300000; /* from a refused login to the next */
 
-static constexpr size_t HEADER_BYTES = 4; /* the payload's size in 3 bytes, and a sequence number */
-static constexpr size_t PAYLOAD_BYTES_MAX = 4096;
-static constexpr uint8_t SEQUENCE_MAX = 8;
-
-/* The first byte of a server's packet. */
-enum packet_type : uint8_t {
-	PACKET_OK = 0x00,
-	PACKET_MORE_DATA = 0x01,
-	PACKET_GREETING = 0x0a, /* the version of the protocol */
-	PACKET_SWITCH_PLUGIN = 0xfe,
-	PACKET_ERROR = 0xff
+struct mysql_account {
+	struct probe_mysql *owner;
+	struct sql_dial *dial; /* NULL between logins */
+	struct loop_timer *expiry; /* of the dial */
+	uint64_t next_login_ms;
+	struct probe_result last;
 };
 
-enum server_error : uint16_t {
-	ERROR_TOO_MANY_CONNECTIONS = 1040,
-	ERROR_SHUTDOWN = 1053,
-	ERROR_HOST_BANNED = 1129,
-	ERROR_HOST_WITHOUT_ACCOUNT = 1130,
-	ERROR_OFFLINE = 3032 /* MySQL sends it only if the user has an account */
+/* The state of a login's thread, which may outlive the account. */
+struct login_job {
+	struct mysql_account *account; /* not for the thread */
+	struct buf texts; /* the strings of login */
+	struct mysql_login login;
+	struct probe_result result;
 };
 
 /* --- The URL. */
-
-bool probe_mysql_is_url(struct span text)
-{
-	static const char *const variants[] = { "mysql+", "mariadb+", "mysql2:" };
-	const enum url_scheme scheme = url_split(text).scheme;
-
-	for (size_t i = 0; scheme == URL_OTHER && i < ARRAY_COUNT(variants); i++)
-		if (span_case_starts(text, span_str(variants[i])))
-			return true;
-	return scheme == URL_MYSQL;
-}
 
 static struct span socket_of(const struct url *url)
 {
@@ -61,9 +51,13 @@ const char *probe_mysql_parse(struct span text, struct url *out)
 
 	*out = url_split(text);
 	out->scheme = URL_MYSQL;
+	out->user = probe_database_parameter(out, "user", out->user);
+	out->password = probe_database_parameter(out, "password", out->password);
 	why = probe_database_check_url(text, out);
 	if (why != NULL)
 		return why;
+	if (out->user.len == 0) /* the library would log in under the name of this process's user */
+		return "a check of MySQL logs in, so write mysql://USER:PASSWORD@HOST";
 	if (socket_of(out).len == 0)
 		return probe_database_set_host(out, PROBE_MYSQL_PORT);
 	out->authority = out->host.name = socket_of(out);
@@ -75,129 +69,145 @@ void probe_mysql_write_socket(const struct url *url, struct buf *out)
 	(void)url_decode(socket_of(url), out); /* a stray '%' stands for itself */
 }
 
-/* --- The dialog. */
+/* --- Logins. */
 
-/* Return the little-endian number in the first `size` bytes of text. */
-static uint32_t number_at(struct span text, size_t size)
+/* Append a part of a URL and a NUL, and return the offset of the part. */
+static size_t add_decoded(struct buf *out, struct span text)
 {
-	uint32_t number = 0;
+	const size_t offset = out->size;
 
-	while (size > 0)
-		number = number << 8 | (uint8_t)text.data[--size];
-	return number;
+	(void)url_decode(text, out); /* a stray '%' stands for itself */
+	buf_add_char(out, '\0');
+	return offset;
 }
 
-/* Append a packet whose payload is shorter than 256 bytes. */
-static void add_packet(struct buf *out, uint8_t sequence, struct span payload)
+/* Create the job for a URL. Its texts identify the account. */
+static struct login_job *new_job(const struct url *url, uint64_t timeout_ms)
 {
-	const uint8_t header[HEADER_BYTES] = { (uint8_t)payload.len, 0, 0, sequence };
+	struct login_job *job = mem_zalloc(1, sizeof(*job));
+	size_t user_at, password_at;
 
-	buf_add(out, span_of(header, sizeof(header)));
-	buf_add(out, payload);
+	buf_init(&job->texts, SIZE_MAX);
+	(void)add_decoded(&job->texts, url->host.name);
+	user_at = add_decoded(&job->texts, url->user);
+	password_at = add_decoded(&job->texts, url->password);
+	buf_addf(&job->texts, "%u", url->host.port);
+	job->login = (struct mysql_login){ .server = job->texts.data,
+					   .port = url->host.port,
+					   .user = job->texts.data + user_at,
+					   .password = job->texts.data + password_at,
+					   .connect_ms = timeout_ms };
+	return job;
 }
 
-/*
- * The login must not name mysql_native_password. If MariaDB imitates an account with
- * mysql_old_password, it would break off that handshake, and count that as the host's error.
- */
-static struct span login(void)
+static void free_job(void *arg)
 {
-	return SPAN_LITERAL(
-		"\x01\x82\x08\x00" /* LONG_PASSWORD, PROTOCOL_41, SECURE_CONNECTION, PLUGIN_AUTH */
-		"\x00\x00\x00\x01" /* the largest packet: 16 MiB */
-		"\x21" /* the character set: utf8 */
-		"\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0" /* 23 reserved bytes */
-		USER "\0"
-		"\0" /* the size of the password's hash */
-		"caching_sha2_password\0");
+	struct login_job *job = arg;
+
+	buf_release(&job->texts);
+	mem_free(job);
 }
 
-/*
- * Return the answer to an authentication plugin. For an unknown user, MariaDB pretends that it has
- * the plugin of some other account. ed25519 counts a signature of the wrong size as a host's error.
- * parsec counts any wrong signature, but asks for one only if this answer is empty.
- */
-static struct span empty_password(struct span request)
+static void run_job(void *arg, const struct sql_wait *wait)
 {
-	static constexpr char signature[64] = {};
-	const struct span plugin = span_from(request, 1);
-	const bool uses_signature = span_starts(plugin, SPAN_LITERAL("client_ed25519")) ||
-				    span_starts(plugin, SPAN_LITERAL("parsec"));
+	struct login_job *job = arg;
 
-	return span_of(signature, uses_signature ? sizeof(signature) : 0);
+	job->result = mysql_login_run(&job->login, wait);
 }
 
-static enum probe_verdict conclude(enum probe_verdict verdict, struct err *detail)
+static void end_login(struct mysql_account *a, struct probe_result result)
 {
-	(void)err_set(detail, 0,
-		      verdict == PROBE_VERDICT_FOREIGN ? "the reply is not that of MySQL"
-						       : "accepting connections");
-	return verdict;
-}
-
-/* Judge an error packet: its type, a code, an optional "#SQLSTATE", and a message. */
-static enum probe_verdict judge_error(struct span payload, bool is_greeting, struct err *detail)
-{
-	constexpr size_t code_bytes = 2;
-	constexpr size_t state_bytes = 6;
-	struct span message = span_from(payload, 1 + code_bytes);
-	uint32_t code;
-
-	if (payload.len < 1 + code_bytes)
-		return conclude(PROBE_VERDICT_FOREIGN, detail);
-	code = number_at(span_from(payload, 1), code_bytes);
-	/* Any other error after the greeting concerns only this login. */
-	if (!is_greeting && code != ERROR_TOO_MANY_CONNECTIONS && code != ERROR_SHUTDOWN &&
-	    code != ERROR_HOST_BANNED && code != ERROR_HOST_WITHOUT_ACCOUNT &&
-	    code != ERROR_OFFLINE)
-		return conclude(PROBE_VERDICT_READY, detail);
-	if (span_starts(message, SPAN_LITERAL("#")))
-		message = span_from(message, state_bytes);
-	return probe_database_reject(
-		span_str(ERR_TEXT("error %u: %.*s", code, (int)message.len, message.data)), detail);
-}
-
-/* Answer one of the server's packets, which is not empty. */
-static enum probe_verdict answer(struct span payload, uint8_t sequence, struct buf *output,
-				 struct err *detail)
-{
-	const uint8_t type = (uint8_t)payload.data[0];
-	const bool is_greeting = sequence == 0;
-
-	if (type == PACKET_ERROR)
-		return judge_error(payload, is_greeting, detail);
-	if (is_greeting && type == PACKET_GREETING) {
-		add_packet(output, 1, login());
-		return PROBE_VERDICT_INCOMPLETE;
+	/* One failed handshake may be due to the network, but the server counts all of them. */
+	if (result.cause.kind == CAUSE_TLS && a->last.cause.kind == CAUSE_TLS)
+		result.is_login_refused = true;
+	a->dial = NULL;
+	a->last = result;
+	loop_timer_set(a->expiry, UINT64_MAX);
+	if (result.is_login_refused) {
+		a->next_login_ms = clock_now_ms() + REFUSAL_MS;
+		(void)err_set(&a->last.detail, 0, "%s; the login is not repeated for five minutes",
+			      result.detail.text);
 	}
-	if (!is_greeting && type == PACKET_OK) { /* there is an anonymous account */
-		add_packet(output, 0, SPAN_LITERAL("\x01")); /* COM_QUIT */
-		return conclude(PROBE_VERDICT_READY, detail);
-	}
-	if (!is_greeting && (type == PACKET_SWITCH_PLUGIN || type == PACKET_MORE_DATA)) {
-		add_packet(output, (uint8_t)(sequence + 1), empty_password(payload));
-		return PROBE_VERDICT_INCOMPLETE;
-	}
-	return conclude(PROBE_VERDICT_FOREIGN, detail);
+	a->owner->on_login(a->owner->arg, a, &a->last);
 }
 
-enum probe_verdict probe_mysql_converse(const struct url *, struct span input, struct buf *output,
-					struct err *detail)
+static void on_job_done(void *arg)
 {
-	/* The two sides take turns, so the server's packets have the even numbers. */
-	for (uint8_t sequence = 0; input.len >= HEADER_BYTES; sequence += 2) {
-		const size_t size = number_at(input, HEADER_BYTES - 1);
-		enum probe_verdict verdict;
+	struct login_job *job = arg;
 
-		if (size == 0 || size > PAYLOAD_BYTES_MAX || sequence > SEQUENCE_MAX)
-			return conclude(PROBE_VERDICT_FOREIGN, detail);
-		if (input.len < HEADER_BYTES + size)
-			break;
-		verdict =
-			answer(span_of(input.data + HEADER_BYTES, size), sequence, output, detail);
-		if (verdict != PROBE_VERDICT_INCOMPLETE)
-			return verdict;
-		input = span_from(input, HEADER_BYTES + size);
+	end_login(job->account, job->result);
+	free_job(job);
+}
+
+static struct probe_result no_response(uint64_t within_ms)
+{
+	struct probe_result result = { .outcome = PROBE_FAILED, .cause.kind = CAUSE_NO_RESPONSE };
+	char time[NUM_TEXT_BYTES];
+
+	(void)err_set(&result.detail, 0, "no response within %s",
+		      num_duration_text(within_ms, time));
+	return result;
+}
+
+static void on_expiry(void *arg)
+{
+	struct mysql_account *a = arg;
+
+	sql_dial_cancel(a->dial);
+	end_login(a, no_response(LOGIN_MS));
+}
+
+static struct mysql_account *account_of(struct probe_mysql *p, const struct login_job *job)
+{
+	struct tree_node *node = tree_add(&p->accounts, buf_span(&job->texts));
+	struct mysql_account *a = node->value;
+
+	if (a == NULL) {
+		a = node->value = mem_zalloc(1, sizeof(*a));
+		a->owner = p;
+		a->expiry = loop_timer_new(p->loop, on_expiry, a);
 	}
-	return PROBE_VERDICT_INCOMPLETE;
+	return a;
+}
+
+const struct mysql_account *probe_mysql_start(struct probe_mysql *p, const struct url *url,
+					      uint64_t timeout_ms, struct probe_result *result)
+{
+	static const struct sql_dial_ops ops = { run_job, on_job_done, free_job };
+	struct login_job *job = new_job(url, timeout_ms);
+	struct mysql_account *a = job->account = account_of(p, job);
+
+	*result = no_response(timeout_ms);
+	if (a->dial != NULL) {
+		free_job(job);
+		return a;
+	}
+	if (clock_now_ms() < a->next_login_ms) {
+		free_job(job);
+		*result = a->last;
+		return NULL;
+	}
+	a->dial = sql_dial_start(p->loop, &ops, job);
+	if (a->dial == NULL) {
+		free_job(job);
+		*result = (struct probe_result){ .outcome = PROBE_UNCHECKED,
+						 .cause.kind = CAUSE_START_FAILED,
+						 .detail.text = "out of threads or open files" };
+		return NULL;
+	}
+	loop_timer_set(a->expiry, clock_now_ms() + num_max(LOGIN_MS, timeout_ms));
+	return a;
+}
+
+void probe_mysql_release(struct probe_mysql *p)
+{
+	for (struct tree_node *n = tree_first(&p->accounts); n != NULL; n = tree_next(n)) {
+		struct mysql_account *a = n->value;
+
+		if (a->dial != NULL)
+			sql_dial_cancel(a->dial);
+		loop_timer_free(a->expiry);
+		mem_free(a);
+	}
+	tree_release(&p->accounts);
 }

@@ -27,14 +27,6 @@ enum {
 
 /* --- The URL. */
 
-bool probe_postgres_is_url(struct span text)
-{
-	const enum url_scheme scheme = url_split(text).scheme;
-
-	return scheme == URL_POSTGRES ||
-	       (scheme == URL_OTHER && span_case_starts(text, SPAN_LITERAL("postgresql+")));
-}
-
 static bool is_directory(struct span host)
 {
 	return span_starts(host, SPAN_LITERAL("/")) || span_case_starts(host, SPAN_LITERAL("%2f"));
@@ -138,6 +130,8 @@ static const char *select_server(struct url *url, size_t index)
 	host = address.len > 0 ? address : item_at(setting(url, "host", host, "PGHOST"), index);
 	why = parse_host(host, &url->host);
 	url->authority = host.data == server.data ? server : host;
+	if (why == NULL && url->host.port != 0)
+		why = "host= and PGHOST cannot have a port; write HOST:PORT before the database";
 	url->host.port = (uint16_t)number;
 	return why;
 }
@@ -161,6 +155,8 @@ const char *probe_postgres_parse(struct span text, struct url *out)
 
 	if (why != NULL)
 		return why;
+	if (probe_database_count(&url, "service") > 0)
+		return "service= is not supported; name the host, or use pg_isready as the check";
 	if (hosts_of(&url).len > 0 && item_count(hosts_of(&url)) != item_count(hosts))
 		return "expected one hostaddr for each host";
 	if (item_count(hosts) > PROBE_POSTGRES_HOSTS_MAX)

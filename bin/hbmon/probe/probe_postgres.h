@@ -11,11 +11,8 @@ enum {
 	PROBE_POSTGRES_HOSTS_MAX = 16
 };
 
-/* Return whether text starts with postgres:// or postgresql://, or with postgresql+DRIVER://. */
-bool probe_postgres_is_url(struct span text);
-
 /*
- * Parse such a URL, and apply its parameters host, hostaddr, port, user and dbname to *out. As in
+ * Parse a URL, and apply its parameters host, hostaddr, port, user and dbname to *out. As in
  * libpq, PGHOST, PGHOSTADDR and PGPORT are the defaults of the first three. The path is that
  * of the database. The authority lists all servers, and the host is the first. Return NULL, or the
  * reason why text is invalid, which never quotes it.

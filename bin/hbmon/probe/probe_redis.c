@@ -24,7 +24,19 @@ const char *probe_redis_parse(struct span text, struct url *out)
 	*out = url_split(text);
 	out->password = probe_database_parameter(out, "password", out->password);
 	why = probe_database_check_url(text, out);
-	return why != NULL ? why : probe_database_set_host(out, DEFAULT_PORT);
+	if (why != NULL)
+		return why;
+	/* A sentinel answers PING even if it has no primary. */
+	if (probe_database_count(out, "sentinel") > 0)
+		return "sentinel= is not supported; name a server, or use paxosctl health as "
+		       "the check";
+	if (probe_database_count(out, "password_file") > 0)
+		return "password_file= is not supported; write :PASSWORD@ before the host, or "
+		       "use paxosctl health as the check";
+	/* Some clients take this word for the password, and others for the user. */
+	if (out->user.len > 0 && out->password.data == NULL)
+		return "the word before @ needs a colon; write :PASSWORD@ or USER:PASSWORD@";
+	return probe_database_set_host(out, DEFAULT_PORT);
 }
 
 static void add_decoded(struct buf *out, struct span encoded)

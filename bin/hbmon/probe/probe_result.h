@@ -42,6 +42,7 @@ struct probe_result {
 	enum probe_outcome outcome;
 	struct event_cause cause; /* CAUSE_NONE if the check passed */
 	bool names_redirect; /* the detail begins with the target of a redirect */
+	bool is_login_refused; /* a MySQL server is up, but has refused the login */
 	enum probe_blame blame;
 	unsigned warnings; /* the set of all reasons for PROBE_DEGRADED */
 	uint64_t took_us;

@@ -33,6 +33,7 @@ struct probe_settings {
 	const char *method, *header_file, *body, *body_file, *status, *proxy;
 	uint64_t redirects;
 	bool stays_on_host; /* unless redirects is set, a redirect to another host name fails */
+	bool accepts_refused_login; /* in a wait, it passes with a warning */
 	uint64_t certificate_warning_ms; /* 0: no warning */
 	/* The value comes from a pattern or is built in, and so need not apply to this target. */
 	bool inherits_redirects, inherits_certificate_warning;

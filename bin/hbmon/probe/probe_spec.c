@@ -17,6 +17,7 @@
 #include "codec/regex.h"
 #include "net/http/header_list.h"
 #include "net/http/http_loop.h"
+#include "net/sql/mariadb_library.h"
 #include "net/unix_socket.h"
 #include "os/fs/key_file.h"
 #include "os/fs/trust.h"
@@ -485,6 +486,8 @@ int probe_spec_open(struct probe_spec **out, const struct probe_settings *settin
 	r = set_target(&b);
 	if (r == 0)
 		r = check_sockets(&b);
+	if (r == 0 && spec->url.scheme == URL_MYSQL)
+		r = mariadb_library_load(err);
 	if (r == 0)
 		r = url_scheme_is_http(spec->url.scheme) ? set_http(&b) : refuse_http_keys(&b);
 	if (r == 0)
@@ -508,7 +511,8 @@ bool probe_spec_warn(const struct probe_spec *spec)
 	log_warning_hint(LOG_TEXT("%s: MySQL and MariaDB ban a host after 100 such checks, and "
 				  "then refuse its applications too",
 				  spec->shown),
-			 "use mysql://%.*s", (int)server.len, server.data);
+			 "use mysql://USER@%.*s, with :PASSWORD after the user", (int)server.len,
+			 server.data);
 	return true;
 }
 
@@ -553,7 +557,8 @@ void probe_spec_disable_globbing(struct probe_spec *spec)
 bool probe_spec_server(const struct probe_spec *spec, size_t index, struct url *out)
 {
 	if (spec->url.scheme == URL_POSTGRES)
-		return probe_postgres_server(span_str(spec->target), index, out);
+		return probe_postgres_server(probe_url_skip_jdbc(span_str(spec->target)), index,
+					     out);
 	*out = spec->url;
 	return index == 0;
 }

@@ -9,6 +9,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "bin/hbmon/probe/probe_mysql.h"
 #include "bin/hbmon/probe/probe_postgres.h"
 #include "bin/hbmon/probe/probe_redis.h"
@@ -46,11 +47,38 @@ bool probe_url_is_socket(struct span text)
 	return span_starts(text, SOCKET_PREFIX);
 }
 
+struct span probe_url_skip_jdbc(struct span text)
+{
+	const struct span prefix = SPAN_LITERAL("jdbc:");
+
+	return span_case_starts(text, prefix) ? span_from(text, prefix.len) : text;
+}
+
+/* Return the scheme of a target. Frameworks have further names for those of SQL databases. */
+static enum url_scheme scheme_of(struct span text)
+{
+	static const struct {
+		const char *name; /* which +DRIVER may follow */
+		enum url_scheme scheme;
+	} databases[] = {
+		{ "postgres", URL_POSTGRES }, { "postgresql", URL_POSTGRES },
+		{ "postgis", URL_POSTGRES },  { "pgsql", URL_POSTGRES },
+		{ "mysql", URL_MYSQL },       { "mysql2", URL_MYSQL },
+		{ "mariadb", URL_MYSQL },     { "trilogy", URL_MYSQL },
+	};
+	struct span rest = probe_url_skip_jdbc(text);
+	const enum url_scheme scheme = url_split(rest).scheme;
+	const struct span name = cut_before(&rest, "+:");
+
+	for (size_t i = 0; scheme != URL_NO_SCHEME && i < ARRAY_COUNT(databases); i++)
+		if (span_case_equal(name, span_str(databases[i].name)))
+			return databases[i].scheme;
+	return probe_kind_of(scheme)->goal == PROBE_GOAL_DATABASE ? scheme : url_split(text).scheme;
+}
+
 bool probe_url_is_supported(struct span text)
 {
-	return probe_url_is_socket(text) || probe_postgres_is_url(text) ||
-	       probe_mysql_is_url(text) ||
-	       probe_kind_of(url_split(text).scheme)->goal != PROBE_GOAL_NONE;
+	return probe_url_is_socket(text) || probe_kind_of(scheme_of(text))->goal != PROBE_GOAL_NONE;
 }
 
 static const char *parse_socket(struct span text, struct url *out)
@@ -77,7 +105,7 @@ void probe_url_write_socket(struct span text, const struct url *url, struct buf 
 
 const char *probe_url_parse(struct span text, struct url *out)
 {
-	const enum url_scheme scheme = url_split(text).scheme;
+	const enum url_scheme scheme = scheme_of(text);
 	const enum probe_goal goal = probe_kind_of(scheme)->goal;
 	const char *why;
 
@@ -87,9 +115,10 @@ const char *probe_url_parse(struct span text, struct url *out)
 		return "the URL is too long";
 	if (probe_url_is_socket(text))
 		return parse_socket(text, out);
-	if (probe_postgres_is_url(text))
+	text = probe_url_skip_jdbc(text);
+	if (scheme == URL_POSTGRES)
 		return probe_postgres_parse(text, out);
-	if (probe_mysql_is_url(text))
+	if (scheme == URL_MYSQL)
 		return probe_mysql_parse(text, out);
 	if (scheme == URL_REDIS || scheme == URL_REDISS)
 		return probe_redis_parse(text, out);

@@ -20,6 +20,9 @@ enum {
 /* Return whether text has the form unix:PATH. */
 bool probe_url_is_socket(struct span text);
 
+/* Return text without a leading "jdbc:", which may precede the URL of a database. */
+struct span probe_url_skip_jdbc(struct span text);
+
 /* Return whether text starts like one of PROBE_URL_FORMS. */
 bool probe_url_is_supported(struct span text);
 

@@ -258,6 +258,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	}
 	/* A backend that redirects to a maintenance page elsewhere is not live. */
 	c.settings.stays_on_host = true;
+	c.settings.accepts_refused_login = verb == &wait_verb;
 	if (c.settings.timeout_ms == 0) /* not specified */
 		c.settings.timeout_ms = has_monitor ? MINUTE_MS : CHECK_TIMEOUT_MS;
 	/* The rounds that a repaired service needs to be listed; --rise applies only to probes. */

@@ -13,8 +13,8 @@ teardown()
 	stop_databases
 }
 
-# Start a server on the host db, which bans the host app after two errors, and set server to its
-# address. The server exempts loopback, and hosts without a name, from its ban.
+# start_server [OPTION...]: start a server on the host db, which bans the host app after two errors,
+# and set server to its address. The server exempts loopback, and hosts without a name.
 start_server()
 {
 	start_hosts db app
@@ -29,7 +29,8 @@ start_server()
 		sh -c 'mount --bind hosts /etc/hosts && exec "$@"' - \
 		"${TEST_MYSQLD:-$(server_program "$db_dir" mariadbd)}" --no-defaults --user=nobody \
 		--datadir="$db_dir/my" --socket="$db_dir/my.sock" --innodb-buffer-pool-size=32M \
-		--loose-mysqlx=off --max-connect-errors=2 >"$db_dir/my.log" 2>&1 3>&- 4>&- &
+		--loose-mysqlx=off --max-connect-errors=2 "$@" \
+		>"$db_dir/my.log" 2>&1 3>&- 4>&- &
 	echo "$!" >"$db_dir/my.pid"
 	wait_for my
 }
@@ -43,19 +44,19 @@ passes_without_ban()
 
 is_banned()
 {
-	on app hbmon probe --once -t 60 "mysql://$1" | grep 'CRITICAL.*error 1129: '
+	on app hbmon probe --once -t 60 "mysql://app:s3cret@$1" | grep 'CRITICAL.*error 1129: '
 }
 
 # bats test_tags=slow,ci
 @test "hbmon: a mysql:// probe never gets its host banned, and a tcp:// probe is warned about" {
 	start_server
-	run -2 on app hbmon probe --once -t 60 "mysql://$server"
+	run -2 on app hbmon probe --once -t 60 "mysql://app:s3cret@$server"
 	assert_output_has 'error 1130: '
 	my "create user app identified by 's3cret'"
 	my "$(per_server 'flush hosts' 'truncate performance_schema.host_cache')"
 	passes_without_ban
 	run -0 on app hbmon wait --rise 5 --interval 10ms "$server:3306"
-	assert_output_has "use mysql://$server:3306"
+	assert_output_has "use mysql://USER@$server:3306"
 	wait_until 60 is_banned "$server"
 
 	printf '%s\n' '[probe db]' "target = tcp://$server:3306" >hbmon.conf
@@ -63,31 +64,12 @@ is_banned()
 	assert_equal "$(grep -c 'use mysql://' <<<"$output")" 1
 }
 
-# For an unknown user, MariaDB imitates one of its accounts, so every account gets that plugin.
 # bats test_tags=slow,ci
-@test "hbmon: a mysql:// probe is not banned by a server with accounts of mysql_old_password" {
-	[ -z "${TEST_MYSQLD:-}" ] || skip 'only MariaDB has mysql_old_password'
-	start_server
-	my "create user app; update mysql.global_priv set priv = json_set(priv, '$.plugin',
-		'mysql_old_password', '$.authentication_string', old_password('s3cret'));
-		flush privileges"
+@test "hbmon: a mysql:// probe logs in without TLS, and skips addresses that do not accept it" {
+	start_server "$(per_server --skip-ssl --tls-version=)"
+	my "create user app identified by 's3cret'"
 	passes_without_ban
-}
-
-# bats test_tags=slow,ci
-@test "hbmon: a mysql:// probe fails in offline mode once the account of the manual exists" {
-	local statement
-
-	statement=$(grep '^CREATE USER' "$HOLDFAST_SOURCE/man/hbmon-probe.1")
-	start_server
-	my "$statement"
-	passes_without_ban
-	[ -n "${TEST_MYSQLD:-}" ] || return 0 # MariaDB has no offline mode
-	my 'set global offline_mode = on'
-	for _ in 1 2 3 4 5; do
-		run -2 on app hbmon probe --once -t 60 "mysql://$server"
-		assert_output_has 'offline mode'
-	done
-	my 'set global offline_mode = off'
-	passes_without_ban
+	printf '%s many\n' ::1 127.0.0.1 "$server" >>hosts
+	run -0 on app unshare -m sh -c 'mount --bind hosts /etc/hosts &&
+		hbmon probe --once -t 60 mysql://app:s3cret@many'
 }

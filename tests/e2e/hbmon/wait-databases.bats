@@ -30,6 +30,7 @@ probe()
 	probe 0 "redis://$server/2: accepting commands" "redis://:s3c%2Fret@$server/2?timeout=5"
 	probe 0 accepting "valkey://app:s3cond@$server"
 	probe 0 accepting "redis://$server?password=s3c%2Fret"
+	probe 0 accepting "redis://app@$server?password=s3cond"
 	probe 2 NOAUTH "redis://$server"
 	probe 2 WRONGPASS "redis://app:s3cwrong@$server"
 	redis_add_server open 'rename-command AUTH ""'
@@ -79,13 +80,14 @@ probe()
 	port=$(free_port)
 	redis_start 'requirepass s3cret'
 	start_databases --skip-networking=0 --bind-address=127.0.0.1 --port="$port"
-	my "delete from mysql.global_priv where user = ''; flush privileges"
-	for url in "mysql://app:s3cret@127.0.0.1:$port/shop?ssl=0" "mariadb://127.0.0.1:$port" \
+	my "delete from mysql.global_priv where user = ''; flush privileges;
+		create user app identified by 's3cret'"
+	for url in "mysql://app:s3cret@127.0.0.1:$port/shop?ssl=0" \
+		"mariadb://app:s3cret@127.0.0.1:$port" \
 		"mysql+pymysql://app:s3cret@/shop?unix_socket=$db_dir/my.sock" \
 		"mysql2://app:s3cret@localhost/shop?socket=$db_dir/my.sock"; do
-		probe 0 'accepting connections' "$url"
+		probe 0 'accepting logins' "$url"
 	done
-	wait_until 60 grep "Access denied for user 'hbmon-probe'" "$db_dir/my.log"
 	run ! grep -E "'app'|unauthenticated" "$db_dir/my.log"
 	probe 2 'not that of Redis' "redis://127.0.0.1:$port"
 

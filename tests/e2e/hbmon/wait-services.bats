@@ -144,18 +144,56 @@ listen()
 	pids+=("$!")
 	hbmon wait --interval 10ms "127.0.0.1:$port"
 	for scheme in postgres mysql redis; do
-		run -2 hbmon probe --once -t 60 "$scheme://127.0.0.1:$port"
+		run -2 hbmon probe --once -t 60 "$scheme://app:@127.0.0.1:$port"
 		assert_output_has 'closed without a reply'
 	done
 }
 
 @test "hbmon wait: a connection string that is not a URL is refused, without its password" {
 	for text in 'host=localhost password=s3cret' 'Host=localhost;Password=s3cret' \
-		'jdbc:postgresql://localhost/app?password=s3cret'; do
+		'jdbc:postgresql:app?password=s3cret'; do
 		run -64 hbmon wait -w 1s "$text"
 		[[ $output != *s3cret* ]]
 		assert_output_has 'postgres://'
 	done
+}
+
+@test "hbmon wait: the PostgreSQL URLs of frameworks and of JDBC are understood" {
+	local port scheme
+
+	port=$(free_port)
+	listen "$port" $'HTTP/1.1 400 Bad Request\r\n'
+	for scheme in postgis pgsql postgres+psycopg POSTGRESQL+asyncpg jdbc:postgresql; do
+		run -2 hbmon probe --once -t 60 \
+			"$scheme://127.0.0.1:$port/shop?user=app&password=s3cret%&schema=a&pool=5"
+		assert_output_has "postgres://127.0.0.1:$port/shop: the reply is not that of"
+	done
+	run -1 hbmon wait -w 100ms "jdbc:postgresql://app:s3cret@127.0.0.1:$port/shop"
+	assert_output_has "postgresql://app:***@127.0.0.1:$port/shop is not live"
+	run -1 hbmon wait -w 100ms --probe "jdbc:postgresql://{}:$port/shop" 127.0.0.1
+}
+
+@test "hbmon wait: a URL that would be misread is refused, with what to write instead" {
+	local advice url
+
+	while read -r url advice; do
+		run -64 hbmon wait -w 1s "$url" </dev/null
+		assert_output_has "$advice"
+		[[ $output != *s3cret* ]]
+	done <<-'END'
+		jdbc:sqlserver://127.0.0.1:1 expected http
+		jdbc:mysql:replication://app:s3cret@127.0.0.1:1/shop expected http
+		jdbc:http://127.0.0.1:1/ expected http
+		redis+sentinel://:s3cret@127.0.0.1:1 expected http
+		postgres://app:s3cret@127.0.0.1:1/?service=shop pg_isready
+		postgres:///shop?host=127.0.0.1&host=127.0.0.2&port=1 HOST:PORT,HOST:PORT
+		postgres:///shop?host=127.0.0.1:1 write HOST:PORT
+		postgres:///shop?host=127.0.0.1,127.0.0.2:1 write HOST:PORT
+		redis://:s3cret@127.0.0.1:1?sentinel=main paxosctl health
+		redis://127.0.0.1:1?password_file=secret PASSWORD@
+		redis://s3cret@127.0.0.1:1 USER:PASSWORD@
+		valkeys://s3cret@127.0.0.1:1 USER:PASSWORD@
+	END
 }
 
 @test "hbmon: a unix: target passes only while a process listens on the socket" {

@@ -44,10 +44,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	    probe_kind_of(url.scheme)->goal != PROBE_GOAL_DATABASE)
 		return 0;
 	check_server(target, &url);
-	converse(&url, replies);
+	if (url.scheme != URL_MYSQL) /* libmariadb conducts that dialog */
+		converse(&url, replies);
 	if (url.scheme != URL_POSTGRES)
 		return 0;
-	for (size_t i = 0; probe_postgres_server(target, i, &url); i++) {
+	for (size_t i = 0; probe_postgres_server(probe_url_skip_jdbc(target), i, &url); i++) {
 		fuzz_require(i < PROBE_POSTGRES_HOSTS_MAX);
 		check_server(target, &url);
 	}
