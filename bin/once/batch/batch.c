@@ -180,7 +180,7 @@ static struct batch_item *next_item(struct batch_loop *l)
 static void update_hold(struct batch_loop *l)
 {
 	l->pool.holds_new_items = l->rollout.obstacle_count > 0;
-	for (size_t i = 0; i < l->batch->job_count && l->batch->failures_max == 1; i++)
+	for (size_t i = 0; i < l->batch->job_count && l->pool.is_rollout; i++)
 		l->pool.holds_new_items |= job_is_failing(&l->jobs[i]);
 }
 
@@ -494,7 +494,7 @@ static void run_jobs(struct batch_loop *l)
 	l->events = mem_zalloc(EVENT_FIRST_JOB + job_count, sizeof(l->events[0]));
 	for (size_t i = 0; i < job_count; i++)
 		job_init(&l->jobs[i], &l->pool);
-	if (l->batch->failures_max == 1)
+	if (l->pool.is_rollout)
 		rollout_init(&l->rollout, l->batch->survey.list);
 	l->wait_start_ms = clock_now_ms();
 	wait_notice_init(&l->notice, l->wait_start_ms);
@@ -552,6 +552,7 @@ static enum exit_code run_due_items(struct once_batch *b)
 	struct batch_loop l = { .batch = b,
 				.call = call,
 				.pool = { .survey = &b->survey,
+					  .is_rollout = b->failures_max == 1,
 					  .places = { .options = call->options,
 						      .output = &b->output,
 						      .liveness_fd = liveness_fd,

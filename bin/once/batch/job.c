@@ -319,6 +319,24 @@ static void note_start_error(struct item_job *job, int error)
 		job_pool_fail(job->pool, EXIT_NO);
 }
 
+/*
+ * Add a status to the claim of a command that has failed but has left processes, so that other calls
+ * hold back their rollouts too. If this request fails, they learn of the failure from the result.
+ */
+static void publish_failure(struct item_job *job)
+{
+	const struct job_pool *pool = job->pool;
+	struct request_record *record = &job->call.run.record;
+	bool is_ours;
+
+	if (job->lease.id == 0 || record->code != 0)
+		return; /* there is no claim, or it has its status */
+	if (pool->end_signal != 0 || clock_now_ms() < pool->session.retry_ms)
+		return; /* do not wait for the store */
+	record->code = EXIT_NO;
+	(void)request_record_restore(record, &job->lease, &is_ours);
+}
+
 static enum item_job_state run(struct item_job *job)
 {
 	struct job_pool *pool = job->pool;
@@ -327,6 +345,8 @@ static enum item_job_state run(struct item_job *job)
 	if (item_place_has_messages(&job->place) && pool->printer == NULL &&
 	    spool_is_writable(STDERR_FILENO))
 		item_place_log_messages(&job->place);
+	if (!job->has_ended && job->place.has_failed && pool->is_rollout)
+		publish_failure(job);
 	if (!job->has_ended)
 		return JOB_RUNNING;
 	if (job->place.start_error < 0) {
@@ -630,10 +650,10 @@ bool job_is_failing(const struct item_job *job)
 		return false;
 	if (job->state != JOB_RUNNING || job->has_ended)
 		return c->result.code != 0;
-	/* A command that has failed or passed its limit may have processes that are slow to end. */
+	/* A command that has passed its limit may be slow to end. */
 	if (c->options->limit_ms != 0 && clock_now_ms() >= job->start_ms + c->options->limit_ms)
 		return true;
-	return c->retry > 0 || job->place.has_warned;
+	return c->retry > 0 || job->place.has_failed;
 }
 
 void job_advance(struct item_job *job)

@@ -31,6 +31,7 @@ struct job_pool {
 	struct batch_session session;
 	struct item_place_setup places;
 	enum exit_code error; /* of the first logged failure that is not an item's own */
+	bool is_rollout; /* see bin/once/batch/rollout.h */
 	bool is_stopping; /* no further item or retry starts */
 	bool holds_new_items; /* for now, no item without a record starts */
 	int end_signal; /* the commands are being terminated because of this signal; or 0 */

@@ -1,9 +1,9 @@
 /*
  * Implements both sides of a place: its process, and the calls with which the batch directs it.
  *
- * The batch sends an order for each attempt. The place answers with any number of messages for the
- * log, and then with a report. Its supervisor keeps the socket open too, so if the place is killed,
- * the batch sees the end of the socket only when the command's processes are gone.
+ * The batch sends an order for each attempt. The place answers with any number of notices and
+ * messages for the log, and then with a report. Its supervisor keeps the socket open too, so if the
+ * place is killed, the batch sees the end of the socket only when the command's processes are gone.
  */
 #include "bin/once/batch/place.h"
 
@@ -49,6 +49,7 @@ enum order_string : uint8_t {
 enum answer_kind : char {
 	ANSWER_WARNING,
 	ANSWER_ERROR,
+	ANSWER_FAILED,
 	ANSWER_REPORT
 };
 
@@ -70,7 +71,7 @@ struct place_process {
 	struct err open_cause;
 	/* Of the current attempt. */
 	const char *key, *item;
-	bool is_probe;
+	bool is_probe, has_sent_failure;
 	struct item_output output;
 	struct spool spool;
 	int open_stream; /* the stream of live output that has left a line incomplete, or 0 */
@@ -129,8 +130,23 @@ static void end_live_output(struct place_process *w, const struct once_command *
 	w->open_stream = 0;
 }
 
-static uint64_t wait_without_limit(void *)
+static void send_notice(const struct place_process *w, enum answer_kind kind)
 {
+	struct process_packet answer = PACKET_INIT;
+
+	buf_add_char(&answer.bytes, kind);
+	send_answer(w, &answer);
+}
+
+/* Tell the batch what cannot wait for the report. Return the delay until the next call. */
+static uint64_t send_notices(void *arg)
+{
+	struct place_process *w = arg;
+
+	if (!w->has_sent_failure && supervisor_has_failed(w->run.lasting)) {
+		send_notice(w, ANSWER_FAILED);
+		w->has_sent_failure = true;
+	}
 	return UINT64_MAX;
 }
 
@@ -209,6 +225,7 @@ static bool obey(struct place_process *w, const struct process_packet *order)
 	w->key = strings[ORDER_KEY];
 	w->item = strings[ORDER_ITEM];
 	w->is_probe = head.is_probe;
+	w->has_sent_failure = false;
 	item_output_init(&w->output, w->item, w->setup->output->has_labels, w->setup->is_live,
 			 &w->spool);
 	command_init_without_input(&c, w->setup->options, w->key);
@@ -258,7 +275,8 @@ static void choose_signals(void)
 				   .run = { .grace_ms = setup->grace_ms,
 					    .liveness_fd = setup->liveness_fd,
 					    .skips_flush = true, /* the jobs share their flushes */
-					    .on_wait = wait_without_limit } };
+					    .on_wait = send_notices,
+					    .arg = &w } };
 	struct process_packet order = PACKET_INIT;
 
 	/* Die with the batch, so that the supervisor terminates the command. */
@@ -390,7 +408,7 @@ int item_place_start(struct item_place *p, const struct once_command *c, const c
 {
 	int r;
 
-	p->has_warned = false;
+	p->has_failed = false;
 	p->start_error = 0;
 	p->setup->screen->has_output = false;
 	if (p->socket >= 0 && send_order(p, c, item, is_probe) == 0)
@@ -446,9 +464,11 @@ bool item_place_read(struct item_place *p, struct once_command *c, struct spool 
 			(struct recorded_result){ .end = RECORDED_KILLED, .code = 128 + SIGKILL };
 	} else if (answer.bytes.data[0] == ANSWER_REPORT) {
 		unpack_report(p, &answer, c, spool);
+	} else if (answer.bytes.data[0] == ANSWER_FAILED) {
+		p->has_failed = true;
+		has_ended = false;
 	} else {
 		buf_add(&p->messages, buf_span(&answer.bytes));
-		p->has_warned = true;
 		has_ended = false;
 	}
 	buf_release(&answer.bytes);

@@ -36,7 +36,7 @@ struct item_place {
 	int socket;
 	/* The negative errno with which the latest command has failed to start, or 0. */
 	int start_error;
-	bool has_warned; /* about the current attempt, as when it has failed and left processes */
+	bool has_failed; /* the current command has, but its processes may delay the report */
 	/* private */
 	const struct item_place_setup *setup;
 	pid_t pid;

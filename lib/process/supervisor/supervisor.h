@@ -211,8 +211,8 @@ const char *supervisor_awaited_names(struct supervisor *s);
 const char *supervisor_survivors(const struct supervisor *s);
 
 /*
- * Return whether the command itself has failed. This is valid once supervisor_awaited_names has
- * returned names.
+ * Return whether the command itself has exited with a failure. If it has left processes,
+ * supervisor_fd becomes readable at that moment. Call this after each call of supervisor_has_ended.
  */
 bool supervisor_has_failed(const struct supervisor *s);
 

@@ -461,6 +461,7 @@ static void end_command(struct parent *p, int status)
 /* Reap all exited children. Handle the command's exit, and scan sooner after a leftover's. */
 static void reap_children(struct parent *p)
 {
+	const bool was_running = p->command > 0;
 	int status;
 	pid_t pid;
 
@@ -471,6 +472,8 @@ static void reap_children(struct parent *p)
 		else if (p->next_scan_ms != UINT64_MAX)
 			p->next_scan_ms = earlier(p->next_scan_ms, clock_now_ms() + SCAN_AGAIN_MS);
 	p->has_no_children = pid < 0 && errno == ECHILD;
+	if (was_running && p->page->status != 0 && !p->has_no_children)
+		wake_owner(p); /* see supervisor_has_failed */
 }
 
 /*

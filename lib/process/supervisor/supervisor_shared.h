@@ -35,7 +35,7 @@ struct supervisor_page {
 	_Atomic pid_t command; /* 0 until it has started */
 	_Atomic bool was_signaled; /* the supervisor has begun to terminate the processes */
 	_Atomic bool is_late; /* see supervisor_result */
-	int status; /* from waitpid */
+	_Atomic int status; /* from waitpid */
 	uint64_t ended_ms;
 	int error; /* errno of fork or exec, or 0 */
 	unsigned left;

@@ -105,6 +105,18 @@ fails_with_leftover()
 	on_each_store fails_with_leftover
 }
 
+@test "stop-on-failure: the lock halts at the moment of a failure that leaves a process" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	mkfifo go
+	hold_clock_until later dlock --slots 2 --stop-on-failure "$k" -- \
+		sh -c 'cat go & exit 7' 3>&- &
+	wait_until 60 states_are 'holds failed'
+	run -123 dlock --slots 2 --stop-on-failure "$k" -- true
+	echo >go
+	touch later
+	assert_job_status $! 7
+}
+
 halted()
 {
 	local token

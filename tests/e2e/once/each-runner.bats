@@ -308,6 +308,33 @@ load ../../lib/batch
 	done
 }
 
+claim_has_status()
+{
+	paxosctl get -j "holdfast/once/b/$1" | grep -q '"running [0-9]* [1-9]'
+}
+
+@test "each: a rollout stops at the moment of a failure that leaves a process, in every call" {
+	local leftover
+
+	printf '%s\n' a b c >items
+	for leftover in 'act a >/dev/null 2>&1' 'setsid act a'; do
+		rm -f ./*.held later
+		export HOLDFAST_STORE=local:$PWD/store${#leftover}.db
+		set -- --max-failures 1 --no-sync b -c "[ \$1 = a ] || exec act \$1
+			$leftover & await test -s a.held -a -s b.held; exit 9"
+		touch a.hold b.hold
+		hold_clock_until later once each -j 2 "$@" <items 2>errors 3>&- &
+		wait_until 60 claim_has_status a
+		rm b.hold
+		wait_until 60 items_are a:running b:done
+		run -75 once each --wait 0 "$@" <items
+		rm a.hold
+		touch later
+		assert_job_status $! 1
+		items_are a:failed b:done
+	done
+}
+
 @test "each: a rollout waits for a failed item that runs elsewhere, but not for a new one" {
 	touch a.hold a.fail
 	start_each a
