@@ -213,6 +213,9 @@ static void collect(struct batch_loop *l, struct item_job *job)
 	if (item->state == ITEM_RUNNING && is_awaited && has_wait_expired(l))
 		item->is_due = false;
 	b->due_count += item->is_due ? 1 : 0;
+	/* A new item that a rollout has held back keeps its position. */
+	if (item->is_due && item->state == ITEM_NEW && l->round == ROUND_NEW)
+		l->position = num_min(l->position, (size_t)(item - b->survey.list->items));
 	if (job->has_run && is_done) {
 		b->done_count++;
 		l->failure_streak = 0;
@@ -253,6 +256,28 @@ static void fill_jobs(struct batch_loop *l)
 			  /* takes_only_new */ l->round == ROUND_NEW && !pool->holds_new_items);
 		job_advance(job);
 	}
+}
+
+/* After each --delay, let the job that has waited longest start its command. */
+static void pass_turn(struct batch_loop *l)
+{
+	struct item_job *next = nullptr;
+
+	for (struct item_job *job = l->jobs; job < l->jobs + l->batch->job_count; job++) {
+		if (job->has_turn)
+			return;
+		if (job->state == JOB_DELAYED && (next == nullptr || job->ticket < next->ticket))
+			next = job;
+	}
+	if (next == nullptr)
+		return;
+	wake_at(l, l->pool.next_start_ms);
+	if (clock_now_ms() < l->pool.next_start_ms)
+		return;
+	if (l->pool.next_start_ms != 0) /* an item may have failed elsewhere during the delay */
+		rollout_recheck(&l->rollout);
+	l->pool.next_start_ms = 0;
+	next->has_turn = true;
 }
 
 /* --- The flush. */
@@ -446,6 +471,8 @@ static void run_loop(struct batch_loop *l)
 
 	for (;;) {
 		const bool was_stopping = l->pool.is_stopping;
+		const bool was_holding = l->pool.holds_new_items;
+		size_t busy_count;
 
 		l->due_ms = batch_session_renew(&l->pool.session);
 		check_flush(l);
@@ -453,13 +480,17 @@ static void run_loop(struct batch_loop *l)
 		start_flush(l);
 		fill_jobs(l);
 		send_requests(l);
+		pass_turn(l);
 		wake_for_jobs(l);
-		if (l->pool.is_stopping != was_stopping)
-			wake_at(l, 0); /* a job that waits for a retry must learn of that */
-		b->running_count = b->job_count - count_jobs(l, JOB_FREE);
-		if (b->running_count == 0 && b->due_count > 0 && rollout_is_stuck(&l->rollout))
+		if (l->pool.is_stopping != was_stopping || l->pool.holds_new_items != was_holding)
+			wake_at(l,
+				0); /* a job that waits for a retry or its turn must learn of that */
+		busy_count = b->job_count - count_jobs(l, JOB_FREE);
+		b->delayed_count = count_jobs(l, JOB_DELAYED);
+		b->running_count = busy_count - b->delayed_count;
+		if (busy_count == 0 && b->due_count > 0 && rollout_is_stuck(&l->rollout))
 			stop_rollout(l);
-		if (b->running_count == 0 && (b->due_count == 0 || l->pool.is_stopping))
+		if (busy_count == 0 && (b->due_count == 0 || l->pool.is_stopping))
 			return;
 		show_activity(l);
 		wait_for_events(l);
@@ -553,10 +584,12 @@ static enum exit_code run_due_items(struct once_batch *b)
 				.call = call,
 				.pool = { .survey = &b->survey,
 					  .is_rollout = b->failures_max == 1,
+					  .delay_ms = b->delay_ms,
 					  .places = { .options = call->options,
 						      .output = &b->output,
 						      .liveness_fd = liveness_fd,
 						      .hides_user = !options->passes_credentials,
+						      .reports_starts = b->delay_ms > 0,
 						      .is_live = is_live(b) } },
 				.flush = { .fd = -1 },
 				.give_up_ms = UINT64_MAX,

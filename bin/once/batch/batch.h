@@ -23,12 +23,14 @@ struct once_batch {
 	struct batch_survey survey;
 	uint64_t job_count;
 	uint64_t failures_max; /* consecutive failures of new items that stop the call; 0: never */
+	uint64_t delay_ms; /* the least time between two starts */
 	struct batch_output output;
 	/* Called a few times a second while a line of progress can be shown; may be NULL. */
 	void (*on_progress)(const struct once_batch *b);
 	/* Results, which are also valid during on_progress. */
 	uint64_t start_ms; /* on clock_now_ms */
 	size_t running_count; /* of this call's items */
+	size_t delayed_count; /* of this call's items that wait for their turn under --delay */
 	size_t due_count; /* of the items that this call may still run or wait for */
 	size_t first_due_count; /* the same, at the start */
 	size_t done_count, failed_count; /* of the items that this call has run */

@@ -68,6 +68,7 @@ void job_end(struct item_job *job)
 	command_release(&job->command);
 	once_run_release(&job->call.run);
 	job->state = JOB_FREE;
+	job->has_turn = false;
 	job->due_ms = UINT64_MAX;
 }
 
@@ -207,6 +208,15 @@ static char **probe_words(struct item_job *job)
 	return words;
 }
 
+/* The delay comes before the claim, so that a kill during it leaves no item in doubt. */
+static enum item_job_state prepare_start(struct item_job *job)
+{
+	if (job->pool->delay_ms == 0 || job->has_turn)
+		return JOB_CLAIMING;
+	job->ticket = job->pool->ticket_count++;
+	return JOB_DELAYED;
+}
+
 static enum item_job_state read_record(struct item_job *job)
 {
 	struct once_call *call = &job->call;
@@ -238,7 +248,7 @@ static enum item_job_state read_record(struct item_job *job)
 	job->follows_doubt = record->state == REQUEST_CRASHED;
 	job->is_probing = job->follows_doubt && !once_call_may_rerun(call);
 	if (!job->is_probing)
-		return JOB_CLAIMING;
+		return prepare_start(job);
 	return start(job, probe_words(job));
 }
 
@@ -320,8 +330,8 @@ static void note_start_error(struct item_job *job, int error)
 }
 
 /*
- * Add a status to the claim of a command that has failed but has left processes, so that other calls
- * hold back their rollouts too. If this request fails, they learn of the failure from the result.
+ * Add a status to the claim of a command that has failed but has left processes, so that other
+ * calls hold back their rollouts too. If this request fails, the result tells them later.
  */
 static void publish_failure(struct item_job *job)
 {
@@ -510,7 +520,7 @@ static enum item_job_state print(struct item_job *job)
 	}
 	if (job->is_probing) { /* it has answered that the work was not done */
 		job->is_probing = false;
-		return JOB_CLAIMING;
+		return prepare_start(job);
 	}
 	job->resume_ms = clock_now_ms() + command_announce_retry(&job->command);
 	return JOB_PAUSED;
@@ -521,7 +531,19 @@ static enum item_job_state await_retry(struct item_job *job)
 	if (job->pool->is_stopping || job->lease.id == 0)
 		return give_up_claim(job);
 	job->due_ms = job->resume_ms;
-	return clock_now_ms() < job->resume_ms ? JOB_PAUSED : JOB_CLAIMING;
+	return clock_now_ms() < job->resume_ms ? JOB_PAUSED : prepare_start(job);
+}
+
+static enum item_job_state await_turn(struct item_job *job)
+{
+	const bool has_lost_claim = job->command.retry > 0 && job->lease.id == 0;
+
+	if (!may_claim(job) || has_lost_claim)
+		return give_up_claim(job);
+	if (!job->has_turn)
+		return JOB_DELAYED;
+	/* The record that was read before the delay may be out of date. */
+	return job->has_run ? JOB_CLAIMING : JOB_READING;
 }
 
 static bool needs_store(const struct item_job *job)
@@ -586,6 +608,8 @@ static enum item_job_state next_state(struct item_job *job)
 	switch (job->state) {
 	case JOB_READING:
 		return read_record(job);
+	case JOB_DELAYED:
+		return await_turn(job);
 	case JOB_CLAIMING:
 		return claim(job);
 	case JOB_RUNNING:
@@ -634,6 +658,12 @@ static void keep_claim(struct item_job *job)
 void job_read_place(struct item_job *job)
 {
 	job->has_ended = item_place_read(&job->place, &job->command, &job->spool);
+	/* The delay counts from here, because the first start of a place takes longer. */
+	if (job->has_turn && (job->place.has_started || job->has_ended)) {
+		job->has_turn = false;
+		job->pool->next_start_ms =
+			clock_now_ms() + 1 + job->pool->delay_ms; /* rounded up */
+	}
 }
 
 void job_signal(const struct item_job *job, int number)

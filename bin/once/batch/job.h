@@ -15,6 +15,7 @@
 enum item_job_state {
 	JOB_FREE,
 	JOB_READING, /* the item's record */
+	JOB_DELAYED, /* it waits for its turn under --delay */
 	JOB_CLAIMING,
 	JOB_RUNNING, /* the command, or the probe of --on-crash */
 	JOB_EXITED, /* it needs a flush that starts later */
@@ -37,6 +38,9 @@ struct job_pool {
 	int end_signal; /* the commands are being terminated because of this signal; or 0 */
 	const struct item_job *printer; /* the job whose output is partly written, or NULL */
 	int awaited_fd; /* if there is one: the descriptor that must become writable */
+	uint64_t delay_ms; /* --delay */
+	uint64_t next_start_ms; /* the end of the current delay, or 0 */
+	uint64_t ticket_count;
 	/* For the flush. Commands that overlap share the baseline of the first. */
 	struct flush_baseline baseline;
 	bool has_baseline;
@@ -50,6 +54,9 @@ struct item_job {
 	/* Its record lets this call run it, now or after another call's attempt. */
 	bool is_item_open;
 	bool has_lost_write; /* set by the caller: no later flush can confirm the current attempt */
+	/* Under --delay, it alone may start a command. The caller sets this in JOB_DELAYED. */
+	bool has_turn;
+	uint64_t ticket; /* in JOB_DELAYED: the job with the lowest has waited longest */
 	uint64_t start_ms; /* of the latest attempt */
 	uint64_t due_ms; /* when job_advance is due without an event; UINT64_MAX: never */
 	struct item_place

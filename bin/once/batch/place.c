@@ -26,6 +26,8 @@
 
 #include "base/banned.h"
 
+constexpr uint64_t START_POLL_MS = 1;
+
 /* Shared memory that keeps live output and the line of progress apart. */
 struct place_screen {
 	atomic_bool has_output; /* from the current attempt */
@@ -49,6 +51,7 @@ enum order_string : uint8_t {
 enum answer_kind : char {
 	ANSWER_WARNING,
 	ANSWER_ERROR,
+	ANSWER_STARTED,
 	ANSWER_FAILED,
 	ANSWER_REPORT
 };
@@ -71,7 +74,7 @@ struct place_process {
 	struct err open_cause;
 	/* Of the current attempt. */
 	const char *key, *item;
-	bool is_probe, has_sent_failure;
+	bool is_probe, has_sent_start, has_sent_failure;
 	struct item_output output;
 	struct spool spool;
 	int open_stream; /* the stream of live output that has left a line incomplete, or 0 */
@@ -143,6 +146,12 @@ static uint64_t send_notices(void *arg)
 {
 	struct place_process *w = arg;
 
+	if (w->setup->reports_starts && !w->has_sent_start) {
+		if (!supervisor_has_started(w->run.lasting))
+			return START_POLL_MS;
+		send_notice(w, ANSWER_STARTED);
+		w->has_sent_start = true;
+	}
 	if (!w->has_sent_failure && supervisor_has_failed(w->run.lasting)) {
 		send_notice(w, ANSWER_FAILED);
 		w->has_sent_failure = true;
@@ -225,7 +234,7 @@ static bool obey(struct place_process *w, const struct process_packet *order)
 	w->key = strings[ORDER_KEY];
 	w->item = strings[ORDER_ITEM];
 	w->is_probe = head.is_probe;
-	w->has_sent_failure = false;
+	w->has_sent_start = w->has_sent_failure = false;
 	item_output_init(&w->output, w->item, w->setup->output->has_labels, w->setup->is_live,
 			 &w->spool);
 	command_init_without_input(&c, w->setup->options, w->key);
@@ -408,7 +417,7 @@ int item_place_start(struct item_place *p, const struct once_command *c, const c
 {
 	int r;
 
-	p->has_failed = false;
+	p->has_started = p->has_failed = false;
 	p->start_error = 0;
 	p->setup->screen->has_output = false;
 	if (p->socket >= 0 && send_order(p, c, item, is_probe) == 0)
@@ -464,6 +473,9 @@ bool item_place_read(struct item_place *p, struct once_command *c, struct spool 
 			(struct recorded_result){ .end = RECORDED_KILLED, .code = 128 + SIGKILL };
 	} else if (answer.bytes.data[0] == ANSWER_REPORT) {
 		unpack_report(p, &answer, c, spool);
+	} else if (answer.bytes.data[0] == ANSWER_STARTED) {
+		p->has_started = true;
+		has_ended = false;
 	} else if (answer.bytes.data[0] == ANSWER_FAILED) {
 		p->has_failed = true;
 		has_ended = false;

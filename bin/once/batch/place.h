@@ -23,6 +23,7 @@ struct item_place_setup {
 	uint64_t grace_ms;
 	int liveness_fd; /* as in struct recorded_run */
 	bool hides_user;
+	bool reports_starts; /* see has_started */
 	bool is_live; /* write the output at once, and leave the spool empty; for a single place */
 	struct rlimit open_files; /* for the commands; set it before the first start */
 	size_t kept_count; /* result: the length of kept_fds */
@@ -36,6 +37,7 @@ struct item_place {
 	int socket;
 	/* The negative errno with which the latest command has failed to start, or 0. */
 	int start_error;
+	bool has_started; /* the current command has; this is set only with reports_starts */
 	bool has_failed; /* the current command has, but its processes may delay the report */
 	/* private */
 	const struct item_place_setup *setup;

@@ -36,7 +36,7 @@ enum {
 struct each_config {
 	struct once_options common;
 	struct command_options command;
-	uint64_t jobs, failures_max;
+	uint64_t jobs, failures_max, delay_ms;
 	uint64_t kept_ms, wait_ms; /* UINT64_MAX: not set */
 	uint64_t lost_ms; /* 0: not set */
 	const char *text, *match, *output_dir; /* NULL: none */
@@ -111,6 +111,7 @@ static enum exit_code run_batch(const struct each_config *c, struct batch_survey
 		.survey = survey,
 		.job_count = num_max(num_min(c->jobs, survey.list->count), 1),
 		.failures_max = c->failures_max,
+		.delay_ms = c->delay_ms,
 		.output = { .sink = sink,
 			    .directory = { .path = c->output_dir,
 					   .fd = -1,
@@ -208,6 +209,8 @@ static struct each_config config = { .common = { .store = STORE_OPTIONS_DEFAULTS
 static const struct opt options[] = {
 	OPT_NUMBER("jobs", 'j', each_config, jobs, "N", 1, JOBS_MAX,
 		   "number of items that run at once on this host (default: 1)"),
+	OPT_SECONDS("delay", 0, each_config, delay_ms, "TIME", 0, (uint64_t)1 << 40,
+		    "minimum time between two starts of this call, including retries"),
 	OPT_FLAG("zero", '0', each_config, is_zero, "items end with NUL instead of a newline"),
 	OPT_NUMBER("max-failures", 0, each_config, failures_max, "N", 0, UINT32_MAX,
 		   "stop after N new items in a row have failed (default: 20; 0: never)"),

@@ -52,7 +52,7 @@ static void add_fraction(struct buf *line, const struct item_list *list)
 void each_report_progress(const struct once_batch *b)
 {
 	const struct item_list *list = b->survey.list;
-	const size_t left_count = b->due_count + b->running_count;
+	const size_t left_count = b->due_count + b->delayed_count + b->running_count;
 	const size_t settled_count = b->first_due_count - num_min(left_count, b->first_due_count);
 	const uint64_t passed_ms = clock_now_ms() - b->start_ms;
 	struct buf line = BUF_INIT(LIMIT_LOG_LINE_BYTES);

@@ -312,6 +312,11 @@ const char *supervisor_survivors(const struct supervisor *s)
 	return s->has_named_survivors ? s->channels.page->names : NULL;
 }
 
+bool supervisor_has_started(const struct supervisor *s)
+{
+	return s->channels.page->command != 0;
+}
+
 bool supervisor_has_failed(const struct supervisor *s)
 {
 	return s->channels.page->status != 0;

@@ -210,6 +210,9 @@ const char *supervisor_awaited_names(struct supervisor *s);
  */
 const char *supervisor_survivors(const struct supervisor *s);
 
+/* Return whether the command's program has been executed. No descriptor announces that. */
+bool supervisor_has_started(const struct supervisor *s);
+
 /*
  * Return whether the command itself has exited with a failure. If it has left processes,
  * supervisor_fd becomes readable at that moment. Call this after each call of supervisor_has_ended.

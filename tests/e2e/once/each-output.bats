@@ -79,7 +79,7 @@ without_reader()
 		<items
 	cmp out items
 	without_reader once each stored -- echo <items
-	once each stored -- echo <items | cmp - items
+	assert_equal "$(once each stored -- echo <items)" "$(<items)"
 }
 
 @test "lost reader: a batch outlasts its terminal" {
@@ -206,7 +206,7 @@ without_reader()
 		assert_stderr_has '1 of 2 done, 1 not started'
 		assert_stderr_has 'if the command writes its own files, omit --output-dir'
 		once each "b${#command}" -c "$command" <<<$'a\nb'
-		assert_equal "$(ls -A out | xargs) $(cat out/* | xargs)" 'a b data data'
+		assert_equal "$(ls -A out && cat out/*)" $'a\nb\ndata\ndata'
 	done
 }
 
@@ -252,7 +252,7 @@ crash_after_file()
 	echo 'b 9' >out/b
 	run -74 once each "${batch[@]}" <<<b
 	assert_file_is out/b 'b 9'
-	assert_equal "$(ls -A out | xargs)" 'a b'
+	assert_equal "$(ls -A out)" $'a\nb'
 }
 
 @test "output-dir: a crashed command leaves no file, and a probe writes none" {

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # How once each supervises its items: places, retries, probes, rollouts and live output.
 # common/runners.bats compares it with the other verbs.
-# shellcheck disable=SC2016,SC2154 # commands expand their own variables; run sets others
+# shellcheck disable=SC2016,SC2154,SC2030,SC2031 # commands expand variables; run sets others
 
 load ../../lib/common
 load ../../lib/store
