@@ -628,6 +628,8 @@ static enum exit_code status_of(const struct once_batch *b, enum exit_code error
 		return EXIT_UNKNOWN;
 	if (error != EXIT_YES)
 		return error;
+	if (items_find_unnamed(b->survey.template, list) != NULL)
+		return EXIT_UNAVAILABLE;
 	if (items_count_deliveries(list, DELIVERY_LOST) > 0)
 		return EXIT_IO;
 	if (list->state_counts[ITEM_DONE] == list->count)

@@ -20,6 +20,7 @@
 #include "codec/hash/sha256.h"
 #include "codec/hex.h"
 #include "bin/once/batch/placeholders.h"
+#include "bin/once/record/assumption.h"
 
 #include "base/banned.h"
 
@@ -348,6 +349,26 @@ bool item_is_exempt(const struct item_template *t, const struct batch_item *item
 	return false;
 }
 
+bool item_is_assumed_done(const struct item_template *t, const struct batch_item *item)
+{
+	return assumption_of_suffix(&t->call->run, item->name) == ASSUMPTION_DONE;
+}
+
+bool item_is_unnamed(const struct item_template *t, const struct batch_item *item)
+{
+	return assumption_is_given(&t->call->run) && item->state != ITEM_DONE &&
+	       item->state != ITEM_ANSWERED && !item_is_assumed_done(t, item);
+}
+
+const struct batch_item *items_find_unnamed(const struct item_template *t,
+					    const struct item_list *list)
+{
+	for (size_t i = 0; i < list->count; i++)
+		if (item_is_unnamed(t, &list->items[i]))
+			return &list->items[i];
+	return NULL;
+}
+
 bool item_is_relative_path(const struct batch_item *item)
 {
 	return item->text[0] != '/' && lstat(item->text, &(struct stat){ 0 }) == 0;
@@ -368,5 +389,6 @@ void item_open_call(const struct item_template *t, const struct batch_item *item
 	call->directory = item_is_relative_path(item) ? t->directory : NULL;
 	once_run_init(&call->run, common->options, common->store, key);
 	call->run.exemptions = common->exemptions;
+	call->run.assumed = common->assumed;
 	call->run.texts = texts;
 }

@@ -98,6 +98,16 @@ const char *item_shorten(struct span text, size_t size_max, struct arena *arena)
 /* Return whether a pattern of --diverge matches the item, as it would match a step. */
 bool item_is_exempt(const struct item_template *t, const struct batch_item *item);
 
+/* Return whether a pattern of --assume-done matches the item's key. */
+bool item_is_assumed_done(const struct item_template *t, const struct batch_item *item);
+
+/* Return whether the call has --assume-done, which does not name this unfinished item. */
+bool item_is_unnamed(const struct item_template *t, const struct batch_item *item);
+
+/* Return the first such item, or NULL. */
+const struct batch_item *items_find_unnamed(const struct item_template *t,
+					    const struct item_list *list);
+
 /* Return whether the item names an existing file, and would name another in another directory. */
 bool item_is_relative_path(const struct batch_item *item);
 

@@ -245,6 +245,12 @@ static enum item_job_state read_record(struct item_job *job)
 	}
 	if (!is_clear)
 		return JOB_READING;
+	if (item_is_assumed_done(job->pool->survey->template, job->item)) {
+		once_call_assume_done(call);
+		job->has_run = job->is_probing = true; /* it ends as if a probe had found it done */
+		job->outcome = REQUEST_DONE;
+		return JOB_STORING;
+	}
 	job->follows_doubt = record->state == REQUEST_CRASHED;
 	job->is_probing = job->follows_doubt && !once_call_may_rerun(call);
 	if (!job->is_probing)

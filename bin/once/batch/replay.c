@@ -13,6 +13,7 @@
 #include "os/log.h"
 #include "process/relay/held_output.h"
 #include "bin/once/batch/label.h"
+#include "bin/once/record/assumption.h"
 #include "bin/once/record/run_store.h"
 
 #include "base/banned.h"
@@ -73,6 +74,8 @@ static bool has_foreign_file(const struct batch_survey *s, const struct output_d
 		item->had_file = false; /* only the first survey counts */
 		if (item->state != ITEM_NEW && item->state != ITEM_FAILED)
 			continue;
+		if (assumption_is_given(&s->template->call->run))
+			continue; /* no item runs, and the file may be the output of a lost result */
 		if (item->state == ITEM_FAILED && output_dir_is_marked(directory, item->text))
 			continue; /* its rerun after a crash has failed */
 		path = output_dir_path(directory, item->text, &s->template->call->run.texts);

@@ -212,5 +212,8 @@ enum exit_code survey_items(const struct batch_survey *s, bool marks_due)
 	for (size_t i = 0; i < list->count && code == EXIT_YES; i++)
 		if (!list->items[i].is_examined)
 			code = examine(&p, &list->items[i]);
+	/* Items have no order, so an unnamed one must not keep later ones from being recorded. */
+	for (struct batch_item *item = list->items; item < list->items + list->count; item++)
+		item->is_due = item->is_due && !item_is_unnamed(s->template, item);
 	return code;
 }

@@ -16,6 +16,7 @@
 #include "os/log.h"
 #include "bin/once/call/call.h"
 #include "bin/once/call/claim.h"
+#include "bin/once/record/assumption.h"
 #include "bin/once/record/run_store.h"
 #include "bin/once/runbook/script.h"
 
@@ -381,6 +382,8 @@ static bool pause_before_retry(struct attempts *a)
 		return false;
 	if (a->script.is_finished)
 		return false; /* the status of --keep STATUS has finished the run */
+	if (a->run->rules.has_unnamed)
+		return false; /* --assume-done would stop at the same step */
 	if (a->is_claim_lost)
 		return false; /* another call may be running the command */
 	if (!command_has_same_input(&a->command))
@@ -446,6 +449,19 @@ static enum exit_code run_after_probe(struct attempts *a)
 	return answer == EXIT_YES ? finish(a) : run_with_retries(a);
 }
 
+/* Store the key as done. Return EXIT_RETRY if another process has changed the record first. */
+static enum exit_code record_as_done(struct attempts *a)
+{
+	enum exit_code code;
+
+	once_call_assume_done(a->call);
+	code = store_final(a);
+	a->call->is_confirmed = code == EXIT_YES;
+	if (code == EXIT_YES)
+		a->call->result = ONCE_RAN;
+	return code == EXIT_NO ? EXIT_RETRY : code;
+}
+
 /* Configure a->command for the attempts of this call. */
 static void init_command(struct attempts *a)
 {
@@ -489,9 +505,10 @@ enum exit_code once_call_attempt(struct once_call *call)
 	call->command = &a.command;
 	store_set_liveness(a.run->store, a.command.run.liveness_fd);
 	command_block_signals(&old_mask);
-	/* After a crash, the probe of --on-crash ask:COMMAND decides whether to run again. */
-	if (a.record->state == REQUEST_CRASHED && !once_call_may_rerun(call))
-		code = run_after_probe(&a);
+	if (assumption_of(a.run, RUNBOOK_SCRIPT) == ASSUMPTION_DONE)
+		code = record_as_done(&a);
+	else if (a.record->state == REQUEST_CRASHED && !once_call_may_rerun(call))
+		code = run_after_probe(&a); /* it decides whether to run the command again */
 	else
 		code = run_with_retries(&a);
 	/*

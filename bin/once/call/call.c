@@ -31,6 +31,7 @@
 
 #include "base/backoff.h"
 #include "base/num.h"
+#include "base/shell_quote.h"
 #include "cli/trace.h"
 #include "cli/wait_notice.h"
 #include "client/step/binding.h"
@@ -39,6 +40,7 @@
 #include "os/clock.h"
 #include "os/log.h"
 #include "os/random.h"
+#include "bin/once/record/assumption.h"
 #include "bin/once/record/gc.h"
 #include "bin/once/record/run_store.h"
 
@@ -85,6 +87,10 @@ bool once_call_may_rerun(const struct once_call *call)
 
 static bool is_in_doubt(const struct once_call *call)
 {
+	const enum step_assumption assumption = assumption_of(&call->run, RUNBOOK_SCRIPT);
+
+	if (assumption == ASSUMPTION_DONE || assumption == ASSUMPTION_UNNAMED)
+		return false; /* the command will not run */
 	return call->run.record.state == REQUEST_CRASHED && !once_call_may_rerun(call) &&
 	       !command_options_have_probe(call->options);
 }
@@ -200,6 +206,15 @@ void once_call_bind(struct once_call *call)
 		key_variables_add_directory(&call->run, call->directory);
 }
 
+void once_call_assume_done(struct once_call *call)
+{
+	once_call_bind(call);
+	/* No claim precedes this result, so fill in what that would have. */
+	call->run.record.attempt++;
+	request_format_where(call->run.record.where, getpid());
+	call->is_confirmed = true;
+}
+
 /* Return how long the result of this call is certain to be kept. 0 means forever. */
 static uint64_t guaranteed_lifetime_ms(const struct once_call *call)
 {
@@ -281,11 +296,20 @@ enum exit_code once_call_clear_key(struct once_call *call, bool *is_clear)
 {
 	struct once_run *run = &call->run;
 	struct request_record *record = &run->record;
+	const enum step_assumption assumption = assumption_of(run, RUNBOOK_SCRIPT);
 	bool is_ours;
 
 	*is_clear = false;
+	if (assumption == ASSUMPTION_UNNAMED) {
+		log_error_hint(LOG_TEXT("%s: not run, because no --assume-done names it", run->key),
+			       "if all of it has taken effect, give --assume-done %s; for a step, "
+			       "append /STEP; if nothing has, repeat the call without that option",
+			       HINT_WORD(run->key));
+		return EXIT_UNAVAILABLE;
+	}
 	/* The store may have lost this key's result, so the command may already have run. */
-	if (store_loss_is_pending(run->store) && !command_options_allow_rerun(call->options))
+	if (assumption == ASSUMPTION_NONE && store_loss_is_pending(run->store) &&
+	    !command_options_allow_rerun(call->options))
 		return store_loss_report(run->store, run->key);
 	/*
 	 * Delete an expired record before its steps. A host with a slower clock must not find the
@@ -392,7 +416,7 @@ static enum exit_code read_record(struct once_call *call)
 enum exit_code once_call_run(struct once_call *call)
 {
 	struct waiter w = { .start_ms = clock_now_ms() };
-	enum exit_code code = EXIT_YES;
+	enum exit_code code = call->skips_flush ? EXIT_YES : assumption_flush(&call->run);
 
 	store_set_wait(call->run.store, call->wait_ms);
 	while (code == EXIT_YES && call->result == ONCE_UNDECIDED) {

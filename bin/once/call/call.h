@@ -47,13 +47,16 @@ struct once_call {
 	enum once_result result;
 	struct variable_conflict conflict; /* for ONCE_VARIABLE_DIFFERS */
 	unsigned code; /* the command's exit status */
-	bool is_confirmed; /* a probe has found the command done, so its output is lost */
+	bool is_confirmed; /* a probe or --assume-done calls it done, so its output is lost */
 	bool is_output_masked; /* the stored standard output lacks a credential that was printed */
 	bool is_late; /* the command was terminated at its time limit */
 };
 
 /* Put this call's command, variables and input file into the record, before claiming it. */
 void once_call_bind(struct once_call *call);
+
+/* Prepare the record for the success that --assume-done stores without a claim. */
+void once_call_assume_done(struct once_call *call);
 
 /* Put only the input file, or its absence, into the record. */
 void once_call_bind_input(struct once_call *call);
@@ -65,9 +68,9 @@ void once_call_bind_input(struct once_call *call);
 enum once_result once_call_judge(struct once_call *call);
 
 /*
- * Before a claim, check that the store has lost no data, and delete what an expired run has left.
- * Log any failure, and return the exit status. After EXIT_YES, read the record again unless
- * *is_clear is set.
+ * Before a claim, check that the store has lost no data, or that --assume-done names the key, and
+ * delete what an expired run has left. Log any failure, and return the exit status. After EXIT_YES,
+ * read the record again unless *is_clear is set.
  */
 enum exit_code once_call_clear_key(struct once_call *call, bool *is_clear);
 

@@ -9,6 +9,7 @@
 #include "bin/once/runbook/arrival.h"
 
 #include "base/num.h"
+#include "bin/once/record/assumption.h"
 #include "bin/once/variables/variables.h"
 
 #include "base/banned.h"
@@ -63,6 +64,7 @@ struct step_arrival arrival_of(struct once_run *run, uint32_t step,
 				.directory = once_run_hash(run, enter->directory),
 				.group = enter->group.len == 0 ? 0
 							       : once_run_hash(run, enter->group) },
+		.assumption = assumption_of(run, step),
 		.on_crash = crash_policy_of(enter),
 		.is_manual = (enter->flags & STEP_IS_MANUAL) != 0,
 		.may_fail = (enter->flags & STEP_MAY_FAIL) != 0,

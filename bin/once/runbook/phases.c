@@ -398,8 +398,23 @@ static uint32_t identify(const struct step_connection *c)
 static bool may_repeat_lost_step(const struct script *s, uint32_t step,
 				 const struct step_arrival *arrival)
 {
+	if (arrival->assumption != ASSUMPTION_NONE)
+		return false; /* the operator says which steps have run */
 	return s->began_after_loss && store_loss_is_pending(s->run->store) &&
 	       !runbook_is_done(&s->run->rules, step) && arrival->on_crash != STEP_CRASH_RERUN;
+}
+
+/* Prepare the details of a step that --assume-done has just made done. It is shown as skipped. */
+static void note_assumption(struct step_connection *c)
+{
+	struct once_run *run = c->script->run;
+
+	begin_attempt(c,
+		      run->steps[c->step]->is_stored_waiting ? STEP_EVENT_WAIT : STEP_EVENT_MARK);
+	(void)snprintf(once_run_end_event(run, c->step, STEP_DONE, 0)->remark, STEP_REMARK_BYTES,
+		       "assumed done");
+	c->change.log = NULL; /* keep the log of any earlier attempt, as `once mark` does */
+	c->has_started = false;
 }
 
 /*
@@ -415,7 +430,8 @@ static uint64_t arrive(struct step_connection *c)
 	 * and for the answer of a probe.
 	 */
 	uint32_t step = c->step != RUNBOOK_SCRIPT ? c->step : identify(c);
-	bool needs_value = runbook_is_done(rules, step) && has_flag(&c->enter, STEP_WANTS_VALUE);
+	const bool was_done = runbook_is_done(rules, step);
+	bool needs_value = was_done && has_flag(&c->enter, STEP_WANTS_VALUE);
 	enum store_result result = STORE_DONE;
 	struct step_arrival arrival;
 	struct step_record stored;
@@ -448,6 +464,8 @@ static uint64_t arrive(struct step_connection *c)
 	/* A second step with the same name must not take the place of the first. */
 	if (decision.reason != RUNBOOK_REACHED_TWICE)
 		c->step = step;
+	if (!was_done && runbook_is_done(rules, step))
+		note_assumption(c);
 	return decide(c, decision);
 }
 

@@ -18,6 +18,8 @@ enum exit_code run_reason_status(enum runbook_reason reason)
 	case RUNBOOK_KEY_ELSEWHERE:
 	case RUNBOOK_KEY_EXPIRED:
 		return EXIT_KEY_REUSED;
+	case RUNBOOK_UNNAMED:
+		return EXIT_UNAVAILABLE;
 	case RUNBOOK_LACKS_VALUE:
 		return EXIT_IO;
 	case RUNBOOK_IN_DOUBT:

@@ -131,5 +131,8 @@ unsigned script_finish(struct script *s, unsigned code, bool is_final)
 	}
 	s->verdict = runbook_finish(rules, is_final); /* the caller stores the state of the run */
 	s->is_finished = s->verdict.action == RUNBOOK_PROCEED;
+	/* A script that has gone on after that refusal ends with 0, or with a later step's 123. */
+	if (rules->has_unnamed && !s->is_finished && (is_final || code == EXIT_MIXED))
+		return run_reason_status(RUNBOOK_UNNAMED);
 	return is_final && !s->is_finished ? run_reason_status(s->verdict.reason) : code;
 }

@@ -21,6 +21,7 @@
 #include "os/fd.h"
 #include "os/log.h"
 #include "bin/once/call/calendar.h"
+#include "bin/once/record/assumption.h"
 #include "bin/once/verbs/common.h"
 #include "bin/once/verbs/explanation.h"
 #include "bin/once/verbs/hint.h"
@@ -163,7 +164,8 @@ static void show_skipped(struct display *d, uint32_t step)
 	d->skipped++;
 	if (code != 0)
 		(void)snprintf(state, sizeof(state), "answered no (status %u)", code);
-	if (d->lists_skipped)
+	/* Always show a step that this call has recorded with --assume-done. */
+	if (d->lists_skipped || s->details.call == d->call->run.record.attempt)
 		show(d, DISPLAY_SKIPPED, "%s: %s %s ago on %.*s%s%s", s->path, state,
 		     calendar_age(e->start_ms + e->duration_ms, age), once_host_length(e->where),
 		     e->where, e->remark[0] == '\0' ? "" : ": ", e->remark);
@@ -330,12 +332,22 @@ static void show_other_doubts(const struct display *d)
 static void show_stop(struct display *d, const struct run_progress *p)
 {
 	const struct once_run *run = &d->call->run;
-	const char *advice =
-		d->misused != NULL ? "correct the script first; to resume, " : "to resume, ";
+	const char *unused = run->rules.has_unnamed ? assumption_find_unused(run) : NULL;
+	const char *advice = "to resume, ";
 
+	if (d->misused != NULL)
+		advice = "correct the script first; to resume, ";
+	else if (unused != NULL)
+		advice = "correct the pattern, or name the steps before it too, and ";
+	else if (run->rules.has_unnamed)
+		advice = "if no further step has taken effect, ";
 	if (d->has_doubt)
 		show_other_doubts(d);
 	show_refusal(d, p);
+	if (unused != NULL)
+		log_warning("%s: --assume-done %s has recorded nothing, so a call without the "
+			    "option would run any step that it stands for",
+			    run->key, HINT_WORD(unused));
 	log_error_hint(LOG_TEXT("%s: stopped %s; %zu done", run->key, place_of_stop(d),
 				count_done(&run->rules)),
 		       "%s%s", d->has_hint ? "" : advice,

@@ -18,6 +18,7 @@
 #include "process/shell.h"
 #include "bin/once/batch/batch.h"
 #include "bin/once/batch/placeholders.h"
+#include "bin/once/record/assumption.h"
 #include "bin/once/variables/variables.h"
 #include "bin/once/verbs/command_options.h"
 #include "bin/once/verbs/common.h"
@@ -40,7 +41,7 @@ struct each_config {
 	uint64_t kept_ms, wait_ms; /* UINT64_MAX: not set */
 	uint64_t lost_ms; /* 0: not set */
 	const char *text, *match, *output_dir; /* NULL: none */
-	struct opt_texts exemptions;
+	struct opt_texts exemptions, assumed;
 	int is_zero, is_quiet, skips_flush, is_dry_run, has_labels;
 };
 
@@ -110,8 +111,9 @@ static enum exit_code run_batch(const struct each_config *c, struct batch_survey
 	struct once_batch batch = {
 		.survey = survey,
 		.job_count = num_max(num_min(c->jobs, survey.list->count), 1),
-		.failures_max = c->failures_max,
 		.delay_ms = c->delay_ms,
+		/* A rollout would not record new items while an old one has failed. */
+		.failures_max = c->assumed.count > 0 ? 0 : c->failures_max,
 		.output = { .sink = sink,
 			    .directory = { .path = c->output_dir,
 					   .fd = -1,
@@ -149,6 +151,10 @@ static enum exit_code run_list(const struct each_config *c, struct once_call *ca
 	enum exit_code code;
 
 	call->run.exemptions = &c->exemptions;
+	call->run.assumed = &c->assumed;
+	code = c->is_dry_run || c->skips_flush ? EXIT_YES : assumption_flush(&call->run);
+	if (code != EXIT_YES)
+		return code;
 	buf_init(&call->variables, SIZE_MAX / 2);
 	/* An item is data, so a $NAME in it names no variable. */
 	(void)command_variables_find(c->text, call->argv, environ, &call->variables);
@@ -231,6 +237,8 @@ static const struct opt options[] = {
 	OPT_TEXTS("diverge", 0, each_config, exemptions, "PATTERN",
 		  "let a variable (NAME=), the directory (PWD=), or the command of matching "
 		  "items differ from earlier calls"),
+	OPT_TEXTS("assume-done", 0, each_config, assumed, "PATTERN",
+		  "record the items whose keys match as done, and run no item"),
 	OPT_FLAG("no-sync", 0, each_config, skips_flush,
 		 "do not flush the file systems before storing results"),
 	STORE_PASS_CREDENTIALS_OPTION,

@@ -5,6 +5,7 @@
 
 #include "base/shell_quote.h"
 #include "os/log.h"
+#include "bin/once/record/assumption.h"
 #include "bin/once/verbs/each_report.h"
 
 #include "base/banned.h"
@@ -71,6 +72,25 @@ static void report_counts(const struct batch_survey *s, size_t run_count, size_t
 	buf_release(&line);
 }
 
+/* With --assume-done, no command runs. */
+static void report_assumptions(const struct batch_survey *s)
+{
+	struct buf line = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+	size_t named_count = 0, unnamed_count = 0;
+
+	for (const struct batch_item *item = s->list->items; item < s->list->items + s->list->count;
+	     item++) {
+		named_count += item->is_due ? 1 : 0;
+		unnamed_count += item_is_unnamed(s->template, item) ? 1 : 0;
+	}
+	buf_add_str(&line, "nothing to run");
+	each_report_add_count(&line, named_count, "to record as done");
+	each_report_add_count(&line, s->list->state_counts[ITEM_DONE], "done");
+	each_report_add_count(&line, unnamed_count, "not named by --assume-done");
+	log_error("%s: dry run: %s", each_report_name(s), line.data);
+	buf_release(&line);
+}
+
 enum exit_code each_preview(const struct batch_survey *s, uint64_t failures_max, struct out *out)
 {
 	const struct once_call *call = s->template->call;
@@ -82,6 +102,11 @@ enum exit_code each_preview(const struct batch_survey *s, uint64_t failures_max,
 	code = survey_items(s, /* marks_due */ true);
 	if (code != EXIT_YES)
 		return code;
+	if (assumption_is_given(&call->run)) {
+		if (!call->is_quiet)
+			report_assumptions(s);
+		return EXIT_YES;
+	}
 	run_count = print_commands(s, /* takes_new */ !is_rollout, out);
 	if (is_rollout && has_lasting_failure(s->list))
 		held_count = s->list->state_counts[ITEM_NEW];

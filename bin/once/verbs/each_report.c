@@ -245,6 +245,17 @@ static void hint_for_lost(const struct once_batch *b, const struct batch_item *i
 			 command_for(b, "forget", item));
 }
 
+static void report_unnamed(const struct once_batch *b, const struct batch_item *item)
+{
+	struct once_run *common = &b->survey.template->call->run;
+	const char *key = arena_join(&common->texts, common->key, item->name, "");
+
+	log_error_hint(LOG_TEXT("%s: not run, because no --assume-done names it", key),
+		       "name each item that has taken effect, as in --assume-done %s; then repeat "
+		       "the call without that option",
+		       hint_pattern(common, key));
+}
+
 /* Give the remedy for the first obstacle that a repeated call would meet. */
 static void give_hint(const struct once_batch *b)
 {
@@ -319,6 +330,7 @@ void each_report_end(const struct once_batch *b, enum exit_code code)
 {
 	const struct batch_item *blocked = first_with_delivery(b, DELIVERY_BLOCKED);
 	const struct batch_item *unwritten = first_with_delivery(b, DELIVERY_FAILED);
+	const struct batch_item *unnamed = items_find_unnamed(b->survey.template, b->survey.list);
 
 	if (b->stop == BATCH_REFUSED)
 		return;
@@ -335,6 +347,8 @@ void each_report_end(const struct once_batch *b, enum exit_code code)
 			 quoted_path_of(b, blocked));
 	else if (unwritten != NULL)
 		hint_for_unwritten(b, unwritten);
+	else if (unnamed != NULL && b->stop == BATCH_NOT_STOPPED)
+		report_unnamed(b, unnamed);
 	else
 		give_hint(b);
 }

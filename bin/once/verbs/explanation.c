@@ -7,6 +7,7 @@
 #include "bin/once/verbs/explanation.h"
 
 #include "base/array.h"
+#include "base/shell_quote.h"
 #include "codec/protocol/step_message.h"
 #include "os/log.h"
 #include "bin/once/verbs/hint.h"
@@ -177,6 +178,13 @@ static void script_exited(const struct refusal *r)
 		log_error("%s: not run, because its script has ended", r->name);
 }
 
+static void unnamed(const struct refusal *r)
+{
+	log_error_hint(LOG_TEXT("%s: not run, because no --assume-done names it", r->name),
+		       "if it has taken effect, add --assume-done %s",
+		       HINT_WORD(arena_join(&r->run->texts, r->run->key, "/", r->path)));
+}
+
 /* --- Keys. */
 
 static void refused_key(const struct refusal *r)
@@ -207,6 +215,7 @@ void explain_decision(struct once_call *call, const struct run_progress *p)
 		[RUNBOOK_IN_DOUBT] = in_doubt,
 		[RUNBOOK_SIBLING_STOPPED] = sibling_stopped,
 		[RUNBOOK_SCRIPT_EXITED] = script_exited,
+		[RUNBOOK_UNNAMED] = unnamed,
 		[RUNBOOK_KEY_ELSEWHERE] = refused_key,
 		[RUNBOOK_KEY_EXPIRED] = refused_key,
 	};

@@ -18,6 +18,7 @@
 #include "base/shell_quote.h"
 #include "core/kv/request/limit.h"
 #include "os/log.h"
+#include "bin/once/record/assumption.h"
 #include "bin/once/variables/variables.h"
 
 #include "base/banned.h"
@@ -110,16 +111,22 @@ static void add_variables(const struct once_call *call, struct buf *line)
 	}
 }
 
-static void add_exemption(struct buf *line, const char *exempt)
+const char *hint_pattern(struct once_run *run, const char *name)
 {
 	struct buf pattern = BUF_INIT(LIMIT_RECORD_BYTES);
+	const char *text;
 
-	if (exempt == NULL)
-		return;
-	for (const char *c = exempt; *c != '\0'; c++)
+	for (const char *c = name; *c != '\0'; c++)
 		buf_addf(&pattern, "%s%c", strchr("*?[\\", *c) == NULL ? "" : "\\", *c);
-	buf_addf(line, " --diverge %s", HINT_WORD(pattern.size > 0 ? pattern.data : ""));
+	text = arena_copy(&run->texts, span_str(HINT_WORD(pattern.size > 0 ? pattern.data : "")));
 	buf_release(&pattern);
+	return text;
+}
+
+static void add_exemption(struct once_run *run, struct buf *line, const char *exempt)
+{
+	if (exempt != NULL)
+		buf_addf(line, " --diverge %s", hint_pattern(run, exempt));
 }
 
 /* Return whether a word of the command line, compared by address, belongs to the command. */
@@ -143,13 +150,16 @@ static size_t count_words(char **word, const char *option)
 /* Return how many words the hint leaves out, starting at an option. */
 static size_t count_replaced(const struct once_call *call, char **word)
 {
-	if (call->base_key == NULL)
-		return 0;
+	const size_t assumed_count = count_words(word, "--assume-done");
+
+	if (assumed_count > 0 || call->base_key == NULL)
+		return assumed_count;
 	return count_words(word, "--slot") + count_words(word, "--keep-for");
 }
 
 /*
- * Append the words of the original command line, from `word` on, quoted for a shell.
+ * Append the words of the original command line, from `word` on, quoted for a shell, but without
+ * --assume-done.
  *
  * With --slot (base_key is set), the line must still name this run in a later slot. The full key
  * therefore replaces the base key, and a single --keep-for with the result's lifetime replaces the
@@ -164,7 +174,7 @@ static void add_old_words(const struct once_call *call, char **word, struct buf 
 	if (call->base_key != NULL)
 		buf_addf(line, " --keep-for %s", num_duration_text(kept_ms, time));
 	for (bool is_before_command = true; *word != NULL; word++) {
-		/* The number of words of a --slot or --keep-for that starts here, or 0. */
+		/* The number of words of an omitted option that starts here, or 0. */
 		size_t omitted_count = count_replaced(call, word);
 
 		/* From the command on, the words are not options of once, and are all kept. */
@@ -189,16 +199,24 @@ static const char *enclosing_lock(void)
 	return name != NULL ? name : getenv("ELECT_NAME");
 }
 
+/* Return whether --assume-done has recorded all that it names, and has stopped at other work. */
+static bool has_finished_assuming(const struct once_run *run)
+{
+	return run->rules.has_unnamed && assumption_find_unused(run) == NULL;
+}
+
 /* Describe in words how to repeat the call. lock may be NULL. */
-static void describe_call(const struct once_call *call, const char *exempt, const char *lock,
+static void describe_call(struct once_call *call, const char *exempt, const char *lock,
 			  struct buf *text)
 {
 	buf_add_str(text, "repeat the call");
+	if (has_finished_assuming(&call->run))
+		buf_add_str(text, " without --assume-done");
 	if (lock != NULL)
 		buf_addf(text, " under the lock %s", HINT_WORD(lock));
 	if (exempt != NULL)
 		buf_add_str(text, " with once");
-	add_exemption(text, exempt);
+	add_exemption(&call->run, text, exempt);
 	if (call->base_key != NULL)
 		buf_addf(text, "; after this slot, replace --slot and the key with %s",
 			 HINT_WORD(call->run.key));
@@ -220,14 +238,18 @@ const char *hint_for_call(struct once_call *call, const char *exempt)
 	struct buf line = BUF_INIT(LIMIT_RECORD_BYTES);
 	bool has_verb = strcmp(once_command_line[1], "run") == 0;
 	const char *lock = enclosing_lock(), *text;
+	/* The line lacks --assume-done, so it could run the named steps that were not reached. */
+	const bool is_unsafe =
+		assumption_is_given(&call->run) && !has_finished_assuming(&call->run);
 
 	buf_add_str(&line, "run: ");
 	/* Start with NAME=${NAME?} for each variable that the new shell must have. */
 	add_variables(call, &line);
 	buf_add_str(&line, has_verb ? "once run" : "once");
-	add_exemption(&line, exempt);
+	add_exemption(&call->run, &line, exempt);
 	add_old_words(call, once_command_line + 1 + has_verb, &line); /* skip "once" and any verb */
-	if (lock != NULL || !hint_fits(&line)) { /* a message would truncate or escape the line */
+	/* A message would truncate or escape a line that does not fit. */
+	if (lock != NULL || is_unsafe || !hint_fits(&line)) {
 		buf_reset(&line);
 		describe_call(call, exempt, lock, &line);
 	}

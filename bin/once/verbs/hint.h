@@ -20,12 +20,16 @@ const char *hint_latest_process(const struct once_run *run, uint32_t step);
 /* Return the command that forgets the latest attempt, and is refused after a later one. */
 const char *hint_for_forget(struct once_run *run, uint32_t step);
 
+/* Return a quoted shell pattern that matches only this name. */
+const char *hint_pattern(struct once_run *run, const char *name);
+
 /* Return the complete command that marks a step. */
 const char *hint_for_mark(struct once_run *run, uint32_t step);
 
 /*
  * Return "run: " and the command line of this call, with a --diverge for `exempt` unless that is
- * NULL. If the line cannot be shown, or would lack an enclosing lock, describe the call instead.
+ * NULL, and without --assume-done. If the line cannot be shown, would lack an enclosing lock, or
+ * still needs that option, describe the call instead.
  */
 const char *hint_for_call(struct once_call *call, const char *exempt);
 

@@ -12,6 +12,7 @@
 #include "os/log.h"
 #include "process/relay/held_output.h"
 #include "bin/once/call/calendar.h"
+#include "bin/once/record/assumption.h"
 #include "bin/once/record/run_store.h"
 #include "bin/once/verbs/common.h"
 #include "bin/once/verbs/hint.h"
@@ -290,13 +291,13 @@ enum exit_code result_report(struct once_call *call, enum exit_code code, struct
 		break;
 	case ONCE_RAN:
 		/*
-		 * is_confirmed means that the probe of --on-crash has found the work of a crashed
-		 * attempt done. Its output is lost, which matters if the caller needs it as data.
+		 * is_confirmed means that --assume-done names the work, or that the probe of
+		 * --on-crash has found it done. Its output is lost, which matters if the caller needs it as data.
 		 */
 		if (call->is_confirmed && code == EXIT_YES && !call->is_quiet)
-			log_error("%s: not run again: recorded as done, as the probe has answered",
-				  run->key);
-		if (call->is_confirmed && lacks_needed_output(r))
+			log_error("%s: not run again: recorded as done%s", run->key,
+				  assumption_is_given(run) ? "" : ", as the probe has answered");
+		if (is_truncated(call) && lacks_needed_output(r))
 			return code == EXIT_YES ? report_lost_data(call) : code;
 		/* This call has delivered all output, but only a part of it is stored. */
 		if (!r->has_steps && lacks_needed_output(r))

@@ -33,7 +33,7 @@ struct run_config {
 	uint64_t kept_ms, wait_ms, lost_ms;
 	const char *text, *slot, *match; /* NULL: none */
 	const char *keep;
-	struct opt_texts exemptions;
+	struct opt_texts exemptions, assumed;
 	int never_waits, is_quiet, is_silent, skips_flush;
 	int status_fd; /* 0: none */
 };
@@ -153,6 +153,7 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 		code = once_open(&call.run, &c->common.store, key);
 	if (code == EXIT_YES) {
 		call.run.exemptions = &c->exemptions;
+		call.run.assumed = &c->assumed;
 		buf_init(&call.variables, SIZE_MAX / 2);
 		/* Unlike a step, a key may name any number of variables. */
 		(void)command_variables_find(c->text, call.argv, environ, &call.variables);
@@ -217,6 +218,9 @@ static const struct opt run_options[] = {
 	OPT_TEXTS("diverge", 0, run_config, exemptions, "PATTERN",
 		  "let the command ('*'), a variable (NAME=) or a runbook's steps differ from "
 		  "earlier calls"),
+	OPT_TEXTS("assume-done", 0, run_config, assumed, "PATTERN",
+		  "record a matching KEY or KEY/STEP as done without running it, and stop at "
+		  "other work"),
 	OPT_FLAG("no-sync", 0, run_config, skips_flush,
 		 "do not flush the file systems before storing results; all steps inherit this"),
 	OPT_FLAG("quiet", 'q', run_config, is_quiet,

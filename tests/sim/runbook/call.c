@@ -38,6 +38,7 @@ static struct step_arrival arrival_of(unsigned step)
 	};
 
 	return (struct step_arrival){ .definition = d,
+				      .assumption = operator_assumption(step),
 				      .on_crash = s->kind == KIND_KEYED    ? STEP_CRASH_RERUN
 						  : s->kind == KIND_PROBED ? STEP_CRASH_PROBE
 									   : STEP_CRASH_REFUSE,
@@ -85,6 +86,9 @@ static void return_failure(unsigned step)
 	trace(step, "returns a failure");
 	runbook_leave(rules, outer, step);
 	processes[step].phase = PHASE_RETURNED;
+	/* Only a shell that starts the whole group, as with & and wait, reaches its named steps. */
+	if (world.is_assuming && script.steps[step].group != 0)
+		return;
 	if (!processes[outer].has_quit && !happens(outer, "ignores the failure"))
 		processes[outer].has_quit = true;
 }
@@ -322,6 +326,7 @@ static void finish(bool is_success)
 	if (d.action == RUNBOOK_PROCEED)
 		effects_succeed(RUNBOOK_SCRIPT);
 	operator_notice(d);
+	operator_notice_end(rules);
 	world.has_call = false;
 }
 
@@ -336,8 +341,10 @@ void call_begin(void)
 	world.has_call = true;
 	for (unsigned i = 1; i <= script.count && world.call.marked_step == RUNBOOK_SCRIPT; i++)
 		if (world.records[i].state == STEP_WAITING &&
-		    fault(i, "a mark races with the call") && operator_mark(i))
+		    fault(i, "a mark races with the call") && operator_mark(i)) {
 			world.call.marked_step = i;
+			world.has_backup = false;
+		}
 	processes[RUNBOOK_SCRIPT].phase = PHASE_RUNNING;
 }
 

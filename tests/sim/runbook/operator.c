@@ -46,6 +46,7 @@ static void forget(unsigned step, bool is_truthful)
 	store_load(&r, steps);
 	if (runbook_forget(&r, step, scope, false).action == RUNBOOK_STOP)
 		return;
+	world.has_backup = false;
 	while (store_write_next(&r, &written)) {
 		if (written != step && script_is_within(&script, step, written))
 			continue; /* the run, or a step around the forgotten one */
@@ -57,7 +58,7 @@ static void forget(unsigned step, bool is_truthful)
 				!script_shares_group(&script, step, written),
 			written, "ONCE: a parallel step is forgotten");
 		world.keys[written].is_released = true;
-		if (is_truthful && script_is_leaf(&script, written))
+		if ((is_truthful || written != step) && script_is_leaf(&script, written))
 			effects_remove(written);
 	}
 }
@@ -96,7 +97,8 @@ static bool disturb(unsigned step)
 {
 	bool is_leaf = script_is_leaf(&script, step);
 
-	if ((is_leaf || world.records[step + 1].state != STEP_NEW) && fault(step, "once mark"))
+	if (!world.has_backup && (is_leaf || world.records[step + 1].state != STEP_NEW) &&
+	    fault(step, "once mark"))
 		operator_mark(step);
 	else if (!has_key_in_doubt(step) && fault(step, "once forget"))
 		forget(step, true);
@@ -109,6 +111,28 @@ static bool disturb(unsigned step)
 	else
 		return expire(step, &world.keys[step]);
 	return true;
+}
+
+/* --- After a restore. */
+
+enum step_assumption operator_assumption(unsigned step)
+{
+	if (!world.is_assuming)
+		return ASSUMPTION_NONE;
+	for (unsigned i = step; i <= script.count && script_is_within(&script, i, step); i++)
+		if (world.effects[i].is_present)
+			return i == step ? ASSUMPTION_DONE : ASSUMPTION_INSIDE;
+	return ASSUMPTION_UNNAMED;
+}
+
+void operator_notice_end(const struct runbook *r)
+{
+	for (unsigned i = 1; i <= script.count; i++)
+		if (world.effects[i].is_present && !runbook_is_done(r, i) &&
+		    r->steps[i].record.state != STEP_CRASHED)
+			return; /* an ordinary call would repeat this step */
+	if (r->has_unnamed || r->state == RUNBOOK_DONE)
+		world.is_assuming = false;
 }
 
 /* --- Hints. */
@@ -206,8 +230,13 @@ static bool intervene(void)
 		store_write_late_result();
 		return true;
 	}
+	if (world.has_backup && happens(RUNBOOK_SCRIPT, "the store is restored")) {
+		store_restore();
+		world.is_assuming = true;
+		return true;
+	}
 	for (unsigned i = 1; i <= script.count; i++) {
-		if (world.records[i].state != STEP_NEW && disturb(i))
+		if (!world.is_assuming && world.records[i].state != STEP_NEW && disturb(i))
 			return true;
 		has_keys |= world.keys[i].bound_to != 0;
 	}

@@ -21,9 +21,8 @@ static uint64_t mix(uint64_t hash, uint64_t word)
 	return splitmix_next(&hash);
 }
 
-static unsigned earlier_siblings(unsigned step)
+static unsigned earlier_siblings(const struct record *r, unsigned step)
 {
-	const struct record *r = world.records;
 	unsigned set = 0;
 
 	for (unsigned i = 1; i <= script.count; i++)
@@ -78,7 +77,7 @@ static uint64_t step_word(unsigned step)
 {
 	const struct record *r = &world.records[step];
 	const struct effect *e = &world.effects[step];
-	uint64_t word = earlier_siblings(step);
+	uint64_t word = earlier_siblings(world.records, step);
 
 	pack_record(&word, r);
 	if (script.steps[step].kind == KIND_KEYED)
@@ -88,6 +87,10 @@ static uint64_t step_word(unsigned step)
 		pack(&word, e->has_ever_started, 1);
 		pack(&word, e->input, 2);
 		pack(&word, e->attempted_input, 2);
+	}
+	if (world.has_backup) {
+		pack(&word, world.backup[step].state, 4);
+		pack(&word, earlier_siblings(world.backup, step), STEPS_MAX + 1);
 	}
 	if (world.has_call)
 		pack_process(&word, step);
@@ -105,6 +108,8 @@ static uint64_t run_word(void)
 	pack(&word, world.place, 2);
 	pack(&word, world.exempt_steps, 8);
 	pack(&word, world.is_input_exempt, 1);
+	pack(&word, world.has_backup, 1);
+	pack(&word, world.is_assuming, 1);
 	pack(&word, world.hint_reason, 8);
 	pack(&word, world.hint_step, 3);
 	pack(&word, world.has_call, 1);
@@ -116,6 +121,10 @@ static uint64_t call_word(void)
 	uint64_t word = world.call.marked_step;
 
 	pack_process(&word, RUNBOOK_SCRIPT);
+	pack(&word, world.call.rules.has_unnamed, 1);
+	/* A named step may follow the step that has stopped the script. */
+	for (unsigned i = 0; i <= script.count && world.is_assuming; i++)
+		pack(&word, world.call.steps[i].attempt.stopped_at, 3);
 	return word;
 }
 

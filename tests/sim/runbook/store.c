@@ -5,6 +5,8 @@
  * unchanged. Other calls read the steps when they begin, so it suffices to deliver such a result
  * between calls. At any other moment, a takeover is the same as a crash.
  */
+#include <string.h>
+
 #include "world.h"
 
 const struct step_variable *store_variable(unsigned value, bool is_exempt)
@@ -87,6 +89,11 @@ bool store_write_next(struct runbook *r, uint32_t *step_out)
 		return false;
 	if (fault(step, "crash before its write"))
 		die();
+	if (world.has_call && !world.has_backup && script.change == CHANGE_NONE &&
+	    fault(step, "the last backup precedes its write")) {
+		world.has_backup = true;
+		memcpy(world.backup, world.records, sizeof(world.backup));
+	}
 	if (step == RUNBOOK_SCRIPT) {
 		trace(step, texts[r->state]);
 		world.run_state = r->state;
@@ -122,4 +129,16 @@ void store_write_result(struct runbook *r, unsigned step)
 void store_write_late_result(void)
 {
 	put(world.late_step, world.late_record);
+}
+
+void store_restore(void)
+{
+	memcpy(world.records, world.backup, sizeof(world.records));
+	for (unsigned i = 1; i <= script.count; i++)
+		if (world.records[i].state == STEP_NEW)
+			world.keys[i] = (struct key){};
+	world.has_backup = false;
+	world.run_state = RUNBOOK_OPEN;
+	world.late_step = RUNBOOK_SCRIPT;
+	world.late_record = (struct record){ .state = STEP_NEW };
 }

@@ -15,7 +15,9 @@
  * The model assumes that:
  *   - a command that reports a failure is not in effect, even from an earlier attempt;
  *   - a command has no further effect once it is cut short or its run is taken over;
- *   - probes and operators tell the truth, and the store loses no write.
+ *   - probes and operators tell the truth;
+ *   - the store loses writes only in a restore, which undoes no `once forget` and no mark out of
+ *     turn, and after which the operator calls the same script with --assume-done.
  */
 #ifndef SIM_RUNBOOK_WORLD_H
 #define SIM_RUNBOOK_WORLD_H
@@ -73,6 +75,8 @@ struct world {
 	struct record records[STEPS_MAX + 1];
 	struct record late_record; /* a result that a call which was taken over may still write */
 	uint8_t late_step;
+	bool has_backup;
+	struct record backup[STEPS_MAX + 1];
 	/* Reality. */
 	struct effect effects[STEPS_MAX + 1];
 	struct key keys[STEPS_MAX + 1];
@@ -80,6 +84,7 @@ struct world {
 	uint8_t version, place;
 	uint8_t exempt_steps; /* --diverge, as a set */
 	bool is_input_exempt; /* --diverge NAME= */
+	bool is_assuming; /* --assume-done names each leaf that is in effect */
 	bool was_called;
 	uint8_t hint_reason, hint_step; /* the first refusal of the last call */
 	bool has_call;
@@ -142,6 +147,12 @@ void operator_advance(void);
 /* Show a decision to the operator, who will follow the hint of the first refusal. */
 void operator_notice(struct runbook_decision d);
 
+/* Return what --assume-done says about a step. */
+enum step_assumption operator_assumption(unsigned step);
+
+/* Drop --assume-done if the call that has just ended has left nothing more to record. */
+void operator_notice_end(const struct runbook *r);
+
 /* Do the work of a step by hand, and mark it. Return false, without either, if that is refused. */
 bool operator_mark(unsigned step);
 
@@ -167,6 +178,9 @@ void store_write_all(struct runbook *r);
 /* Write the result of an attempt, unless the call is taken over. */
 void store_write_result(struct runbook *r, unsigned step);
 void store_write_late_result(void);
+
+/* Return to the backup. A step that it lacks may get a new ID, which protects no effect. */
+void store_restore(void);
 
 /* --- effects.c. Each function reports an event, and checks the invariants that concern it. */
 

@@ -1,0 +1,101 @@
+/*
+ * Decides which work --assume-done records as done, enters, or refuses.
+ *
+ * Only a pattern that literally starts with a name and a slash enters that work. A wildcard must
+ * not, because the command that it would start may have no steps, and do its work again.
+ */
+#include "bin/once/record/assumption.h"
+
+#include <fnmatch.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "os/log.h"
+#include "process/flush/flush.h"
+
+#include "base/banned.h"
+
+bool assumption_is_given(const struct once_run *run)
+{
+	return run->assumed != NULL && run->assumed->count > 0;
+}
+
+/* A name matches itself even if it has special characters, as in "photo[1].jpg". */
+static bool matches(const char *pattern, const char *name)
+{
+	return strcmp(pattern, name) == 0 || fnmatch(pattern, name, 0) == 0;
+}
+
+static bool leads_into(const char *pattern, const char *name)
+{
+	return span_starts(span_str(pattern), span_str(name)) && pattern[strlen(name)] == '/';
+}
+
+static enum step_assumption judge(const struct once_run *run, const char *name)
+{
+	enum step_assumption found = ASSUMPTION_UNNAMED;
+
+	if (!assumption_is_given(run))
+		return ASSUMPTION_NONE;
+	for (size_t i = 0; i < run->assumed->count; i++) {
+		if (matches(run->assumed->items[i], name))
+			return ASSUMPTION_DONE;
+		if (leads_into(run->assumed->items[i], name))
+			found = ASSUMPTION_INSIDE;
+	}
+	return found;
+}
+
+static const char *name_of(const struct once_run *run, uint32_t step,
+			   char name[static ONCE_NAME_BYTES])
+{
+	(void)snprintf(name, ONCE_NAME_BYTES, "%s%s%s", run->key, step == RUNBOOK_SCRIPT ? "" : "/",
+		       run->steps[step]->path);
+	return name;
+}
+
+enum step_assumption assumption_of_suffix(const struct once_run *run, const char *suffix)
+{
+	char name[ONCE_NAME_BYTES];
+
+	(void)snprintf(name, sizeof(name), "%s%s", run->key, suffix);
+	return judge(run, name);
+}
+
+enum step_assumption assumption_of(const struct once_run *run, uint32_t step)
+{
+	char name[ONCE_NAME_BYTES];
+
+	return judge(run, name_of(run, step, name));
+}
+
+/* A done step also stands for the steps inside it, which the script no longer reaches. */
+static bool is_used(const struct once_run *run, const char *pattern)
+{
+	char name[ONCE_NAME_BYTES];
+
+	for (uint32_t step = 1; step < run->rules.count; step++)
+		if (runbook_is_done(&run->rules, step) &&
+		    (matches(pattern, name_of(run, step, name)) || leads_into(pattern, name)))
+			return true;
+	return false;
+}
+
+const char *assumption_find_unused(const struct once_run *run)
+{
+	for (size_t i = 0; assumption_is_given(run) && i < run->assumed->count; i++) {
+		const char *pattern = run->assumed->items[i];
+
+		if (leads_into(pattern, run->key) && !is_used(run, pattern))
+			return pattern;
+	}
+	return NULL;
+}
+
+enum exit_code assumption_flush(const struct once_run *run)
+{
+	if (!assumption_is_given(run) || flush_run("--no-sync"))
+		return EXIT_YES;
+	log_error("cannot record work as done: the file systems have not been flushed");
+	return EXIT_IO;
+}

@@ -1,0 +1,28 @@
+/*
+ * Matches the patterns of --assume-done against the names that commands get in ONCE_KEY: KEY for a
+ * key or an item, and KEY/STEP for a step.
+ */
+#ifndef ONCE_RECORD_ASSUMPTION_H
+#define ONCE_RECORD_ASSUMPTION_H
+
+#include "bin/once/record/run.h"
+
+/* Return whether the call has --assume-done. */
+bool assumption_is_given(const struct once_run *run);
+
+/* Return what the run's patterns say about the name that is its key followed by `suffix`. */
+enum step_assumption assumption_of_suffix(const struct once_run *run, const char *suffix);
+
+/* Return what they say about a step, or with RUNBOOK_SCRIPT about the key. */
+enum step_assumption assumption_of(const struct once_run *run, uint32_t step);
+
+/* Return the first pattern that names steps of this run, but matches none that is done; or NULL. */
+const char *assumption_find_unused(const struct once_run *run);
+
+/*
+ * Flush the file systems if the call has --assume-done, because the operator may have done the work
+ * just now. Log any failure, and return the exit status.
+ */
+enum exit_code assumption_flush(const struct once_run *run);
+
+#endif
