@@ -20,8 +20,8 @@
 #define STORE_LOSS_KEY_PREFIX "holdfast-lost/"
 #define STORE_LOSS_OF_CLUSTER "the store was restored, and may lack its latest changes"
 #define STORE_LOSS_REMEDY \
-	"in every namespace, raise lost sequences with dcount set, settle the transactions that " \
-	"tpc-coord recover reports, and stop the callers of finished work that must not repeat; " \
+	"in every namespace, raise lost sequences with dcount set, settle transactions with " \
+	"tpc-coord recover on every host, and record finished work with once --assume-done; " \
 	"then run: paxosctl accept-loss"
 
 enum {
