@@ -83,6 +83,13 @@ static void set_intact(struct plan_file *file, enum plan_state state, int fd)
 	file->fingerprint = fd_stat(fd, &st) == 0 ? rules_fingerprint(&st) : 0;
 }
 
+/* Record that a file was not obtained. `error` is -ENODATA if no source has delivered it. */
+static void set_unobtained(struct plan_file *file, int error)
+{
+	file->lacks_source = error == -ENODATA;
+	file->state = file->lacks_source && file->has_wrong_download ? PLAN_MISMATCH : PLAN_MISSING;
+}
+
 /*
  * Record the result of creating a file. error is 0, -EEXIST if another process has created the file
  * meanwhile, -ENODATA if no source has delivered it, or the error from writing it.
@@ -94,13 +101,12 @@ static void finish_new_file(struct plan_file *file, const struct fetch_draft *dr
 		set_intact(file, PLAN_FETCHED, draft->fd);
 	if (error == 0 || error == -EEXIST)
 		return; /* the second pass judges a file that has appeared */
-	file->state = PLAN_MISSING;
-	file->lacks_source = error == -ENODATA;
+	set_unobtained(file, error);
 	if (!file->lacks_source)
 		log_error_cause(err, "cannot write %s", file->name);
 }
 
-/* Return whether a file has failed: it is PLAN_MISSING, PLAN_FAILED or PLAN_UNREADABLE. */
+/* Return whether a file has failed: its state is PLAN_MISSING or a later one. */
 static bool has_failed(const struct plan_file *file)
 {
 	return file->state >= PLAN_MISSING;
@@ -221,6 +227,39 @@ static void replace_placeholder(struct worker *w, struct plan_file *file, const 
 	draft_release(&draft);
 }
 
+/*
+ * Accept an existing file that matches its checksum. If that checksum is listed for another file,
+ * both may be those of an earlier release, so a download must match too. It is then discarded.
+ */
+static void accept_existing(struct worker *w, struct plan_file *file, const struct stat *st)
+{
+	struct fetch *f = w->fetch;
+	struct fetch_draft draft;
+	struct err err;
+	int r = 0;
+
+	if (file->needs_download) {
+		r = draft_open(&draft, &f->place, file->name, st, &err);
+		if (r == 0)
+			r = sources_fill(w->reader, file, &draft, &err);
+		if (r == 0)
+			draft_discard(&draft);
+		draft_release(&draft);
+	}
+	if (r == 0) {
+		/* The file is intact. That is progress, so failing mirrors get more time. */
+		file->state = PLAN_OK;
+		file->fingerprint = rules_fingerprint(st);
+		draft_remove_abandoned(&f->place, file->name);
+		mirror_patience_renew(&f->sources.patience);
+	} else if (!file->is_deferred) {
+		set_unobtained(file, r);
+		log_error_cause(&err,
+				"cannot confirm %s, whose checksum is listed for another file",
+				file->name);
+	}
+}
+
 /* Return whether a name is that of a regular file, without opening it. Store its status in *st. */
 static bool is_regular(const struct fetch_place *place, const char *name, struct stat *st)
 {
@@ -248,11 +287,7 @@ static void verify_if_pending(struct worker *w, struct plan_file *file)
 	if (r == 0)
 		r = fd < 0 ? subtree_explain(&err, fd) : plan_verify(file, w->hasher, fd, &err);
 	if (r == 0) {
-		/* The file is intact. That is progress, so failing mirrors get more time. */
-		file->state = PLAN_OK;
-		file->fingerprint = rules_fingerprint(&st);
-		draft_remove_abandoned(&fetch->place, file->name);
-		mirror_patience_renew(&fetch->sources.patience);
+		accept_existing(w, file, &st);
 	} else if (fd >= 0 && r == -EILSEQ && is_placeholder(file, &st)) {
 		/* The contents differ (-EILSEQ), but only because the file is still empty. */
 		replace_placeholder(w, file, &st);
@@ -493,6 +528,7 @@ static void report_name(const struct fetch *f, const char *name, enum plan_state
 		[PLAN_FETCHED] = "FETCHED",
 		[PLAN_REPAIRED] = "REPAIRED",
 		[PLAN_MISSING] = "MISSING",
+		[PLAN_MISMATCH] = "MISMATCH",
 		[PLAN_FAILED] = "FAILED",
 		[PLAN_UNREADABLE] = "UNREADABLE",
 	};
@@ -537,6 +573,9 @@ static enum exit_code report(const struct fetch *f, struct out *out)
 			       "saves the old version";
 		else if (file->has_read_error && !f->config->is_repairing)
 			hint = "check the disk; --repair replaces a file that gives an I/O error";
+		else if (file->state == PLAN_MISMATCH && hint[0] == '\0')
+			hint = "MISMATCH means that a download was received and differs; check "
+			       "that the checksum and the URL are for the same version";
 		else if (file->lacks_source && !file->is_expected && !f->sources.has_unauthorized &&
 			 hint[0] == '\0')
 			hint = "a MISSING file needs a source with an intact copy at SOURCE/NAME";

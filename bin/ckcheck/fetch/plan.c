@@ -299,6 +299,7 @@ enum exit_code plan_expect(struct plan *p, struct span name,
 	file = file_named(&loader, name);
 	key_table_release(&loader.index);
 	file->is_expected = true;
+	file->needs_download = expected->has_other_name;
 	file->is_choice = expected->manifest == NULL; /* a manifest lists no alternatives */
 	/* Other algorithms are guessed only for a plain digest, not for a multipart one. */
 	for (size_t i = 0; i < expected->count; i++)

@@ -30,6 +30,7 @@ enum plan_state {
 	PLAN_FETCHED,
 	PLAN_REPAIRED,
 	PLAN_MISSING, /* this and the following states are failures */
+	PLAN_MISMATCH, /* like PLAN_MISSING, but has_wrong_download is set */
 	PLAN_FAILED,
 	PLAN_UNREADABLE
 };
@@ -37,6 +38,7 @@ enum plan_state {
 struct plan_file {
 	const char *name; /* satisfies path_is_inside */
 	bool lacks_source; /* it is missing because no source has delivered it */
+	bool has_wrong_download; /* a server has sent all of it, with other contents */
 	bool is_deferred; /* sources_fill must be called again */
 	struct sources_history *history; /* of a deferred file */
 	bool has_read_error; /* the existing file gave EIO */
@@ -45,6 +47,7 @@ struct plan_file {
 	enum plan_state state;
 	bool has_cryptographic_hash;
 	bool is_expected; /* it is the one file of --expect */
+	bool needs_download; /* its checksum is listed for another file, maybe an older version */
 	bool is_choice; /* it must match any one of its lines, not all */
 };
 

@@ -634,6 +634,9 @@ int sources_fill(struct sources_reader *reader, struct plan_file *file, struct f
 							 : try_directory(&search, next);
 		failures += reader->candidates[next].has_failed;
 		search.lacks_space |= outcome == OUTCOME_NO_SPACE;
+		/* A directory does not count, because it often has an older version. */
+		if (outcome == OUTCOME_MISMATCH && sources->items[next].is_mirror)
+			file->has_wrong_download = true;
 	} while (!ends_search(outcome)); /* until the file is intact, or a local error occurs */
 	if (outcome == OUTCOME_INTACT)
 		mirror_patience_renew(&sources->patience);

@@ -19,6 +19,7 @@ struct expected_digests {
 	struct manifest_entry lines[EXPECTED_MAX];
 	size_t count; /* may exceed EXPECTED_MAX; the excess entries are not stored */
 	bool is_choice; /* one match suffices, as for the alternatives of an integrity string */
+	bool has_other_name; /* the only entry of the manifest was taken, but names another file */
 	uint32_t algs_guess; /* as in struct hash_job, for a single entry */
 	const char *unsupported; /* the algorithm that the manifest's name indicates, or NULL */
 	const char *manifest;

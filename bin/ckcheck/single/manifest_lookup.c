@@ -51,6 +51,7 @@ struct manifest_search {
 	uint64_t line_count; /* apart from comments */
 	struct failure_sample listed; /* the names of the entries, for a message */
 	struct manifest_entry last; /* the last entry, if there is one; its name is invalid */
+	bool is_last_named; /* that entry is neither a digest alone nor that of standard input */
 	uint64_t junk_count; /* as in struct manifest_file_handler */
 	struct err malformed; /* about the first such line, which may have been the wanted one */
 	struct err unsupported; /* why an entry of `found` was skipped; empty if none was */
@@ -158,6 +159,10 @@ static void note_entry(struct manifest_search *s, const struct manifest_entry *e
 	failure_sample_add(&s->listed, name);
 	mem_free(name);
 	s->last = *entry;
+	/* A digest alone points to the subject. An equal name that the line spells out does not. */
+	s->is_last_named = entry->name.data != s->reader.subject.data &&
+			   !span_equal(entry->name, SPAN_LITERAL("-")) &&
+			   !span_equal(entry->name, SPAN_LITERAL("stdin")); /* from OpenSSL */
 }
 
 static bool on_record(void *context, struct span record, uint64_t number)
@@ -232,6 +237,7 @@ static enum exit_code find_entries(struct manifest_search *s, const struct manif
 	code = search_manifest(s, config);
 	if (config->accepts_lone_entry && s->found.size == 0 && s->line_count == 1 &&
 	    s->listed.count == 1) {
+		s->out->has_other_name = s->is_last_named;
 		s->last.name = s->name;
 		compare_name(s, &s->last, NULL);
 	}

@@ -96,7 +96,7 @@ sum=2c8b08da5ce60398e1f19af0e5dccc744df274b826abe585eaba68c525434806 # of src/a
 	serve
 	file=$(mktemp -p dst)
 	run -1 ckcheck fetch --expect "$sum" -o "$file" "$url/corrupt/a"
-	assert_output_has MISSING
+	assert_output_has MISMATCH
 	assert_equal "$(stat -c %s "$file")" 0
 	run -0 ckcheck fetch --expect "$sum" -o "$file" "$url/good/a"
 	assert_output_is $'FETCHED\t'"${file#dst/}"
@@ -170,6 +170,50 @@ sum=2c8b08da5ce60398e1f19af0e5dccc744df274b826abe585eaba68c525434806 # of src/a
 		printf '%s\n' "$sum" "$other" >src/tool.sha256
 		fetch 66 --expect "$url/good/tool.sha256" "$url/good/a"
 	done
+	assert_files
+}
+
+@test "ckcheck fetch --expect: another file's entry passes an existing file only with a download" {
+	serve
+	cp src/a dst/app
+	before=$(stat -c '%i %y %z' dst/app)
+	for list in SUMS app-1.sha256; do
+		echo "$sum  app-1" >$list
+		run -1 --separate-stderr ckcheck fetch --expect $list -o dst/app "$url/good/sub/b"
+		assert_output_is $'MISMATCH\tapp'
+		assert_stderr_has 'cannot confirm app'
+		run -1 --separate-stderr ckcheck fetch --expect $list -o dst/app "$url/404/a"
+		assert_output_is $'MISSING\tapp'
+		run -0 ckcheck fetch --expect $list -o dst/app "$url/good/a"
+		assert_output_is $'OK\tapp'
+		assert_files app
+	done
+	assert_equal "$(stat -c '%i %y %z' dst/app)" "$before"
+}
+
+@test "ckcheck fetch --expect: an entry for this file, or without a name, needs no download" {
+	serve
+	cp src/a dst/app
+	for list in SUMS other.sha256; do
+		for text in "$sum"{,'  -','  a','  dist/a','  app'} "SHA2-256(stdin)= $sum"; do
+			echo "$text" >$list
+			ckcheck fetch --expect $list -o dst/app "$url/good/a"
+		done
+	done
+	[ ! -s requests ]
+}
+
+@test "ckcheck fetch: a wrong download is a MISMATCH, but an old copy in a directory is not" {
+	serve
+	fetch 1 --expect "$sum" "$url/corrupt/a" "$url/404/a"
+	assert_output_is $'MISMATCH\ta'
+	assert_stderr_has 'was received and differs'
+	fetch 1 --only a S "$url/corrupt/"
+	assert_output_is $'MISMATCH\ta'
+	mkdir old
+	echo old >old/a
+	fetch 1 --only a S old "$url/404/"
+	assert_output_is $'MISSING\ta'
 	assert_files
 }
 

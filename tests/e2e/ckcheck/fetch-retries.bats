@@ -43,7 +43,7 @@ assert_no_wait()
 	publish_many 100
 	fetch_at_once 1 S "$url"/{404,403,corrupt,503} "http://127.0.0.1:$(free_port)"
 	assert_stderr_has 'giving up'
-	assert_equal "$(grep -c ^MISSING <<<"$output")" 100
+	assert_equal "$(grep -c ^MISMATCH <<<"$output")" 100
 	assert_compare "$(grep -c ^/503 requests)" -lt 100
 	assert_equal "$(grep -v ^/503 requests | cut -f 1 | sort | uniq -d)" ''
 	fetch_at_once 1 S "$url"/{401,403,404}
