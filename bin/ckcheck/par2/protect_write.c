@@ -1,8 +1,8 @@
 /*
- * Writes the index file and the recovery volumes of a new PAR2 set.
+ * Writes the index file and the recovery volume of a new PAR2 set.
  *
- * Each volume repeats the packets that describe the set, after 0, 1, 2, 4, 8, ... recovery blocks,
- * so that a truncated volume remains usable.
+ * The packets that describe the set grow with the number of files, and can outweigh the recovery
+ * blocks. The volume therefore has them only at its start, and optionally at its end.
  */
 #include "bin/ckcheck/par2/protect_write.h"
 
@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/version.h"
@@ -30,22 +31,12 @@
 
 #define CREATOR VOLUMES_CREATOR HOLDFAST_VERSION
 
-enum {
-	VOLUMES_MAX = 20 /* enough, because the block count doubles with each volume */
-};
-
-struct volume {
-	struct file_replace file;
-	size_t first, count;
-	char *name;
-};
-
 struct write_context {
 	const struct protect_write *config;
 	struct buf packets; /* describe the set; only the size is valid until build_packets */
 	struct par2_slice *slices; /* checksums of all slices, in set order */
-	struct volume volumes[VOLUMES_MAX];
-	size_t volume_count;
+	struct file_replace volume;
+	char *volume_path;
 	struct digest **hashes; /* one per recovery packet */
 	struct slice_reader reader;
 	const char *unreadable; /* the path of a file that could not be read, or NULL */
@@ -60,39 +51,19 @@ static unsigned digits(size_t number)
 	return count;
 }
 
-/* Return how many copies of the descriptive packets precede block `number` of a volume. */
-static uint64_t copies_before(size_t number)
-{
-	uint64_t copies = 1;
-
-	for (; number > 0; number /= 2)
-		copies++;
-	return copies;
-}
-
-/* Return the offset in a volume of its recovery packet with index `number`. */
+/* Return the offset in the volume of the recovery packet with index `number`. */
 static uint64_t packet_offset(const struct write_context *w, size_t number)
 {
-	uint64_t packet = PAR2_RECOVERY_HEAD_BYTES + w->config->set->slice_size;
-	uint64_t copies = w->config->has_one_volume ? 1 : copies_before(number);
-
-	return number * packet + copies * w->packets.size;
-}
-
-static char *volume_path(const char *stem, const struct volume *v, size_t total, size_t largest)
-{
-	struct buf name = BUF_INIT(LIMIT_RECORD_BYTES);
-
-	buf_addf(&name, "%s.vol%0*zu+%0*zu.par2", stem, (int)digits(total), v->first,
-		 (int)digits(largest), v->count);
-	return buf_detach(&name, NULL);
+	return w->packets.size + number * (PAR2_RECOVERY_HEAD_BYTES + w->config->set->slice_size);
 }
 
 char *protect_write_volume_path(const char *stem, size_t recovery_count)
 {
-	const struct volume only = { .count = recovery_count };
+	struct buf name = BUF_INIT(LIMIT_RECORD_BYTES);
 
-	return volume_path(stem, &only, recovery_count, recovery_count);
+	buf_addf(&name, "%s.vol%0*d+%zu.par2", stem, (int)digits(recovery_count), 0,
+		 recovery_count);
+	return buf_detach(&name, NULL);
 }
 
 static void set_permissions(const struct protect_write *protect, const struct file_replace *file,
@@ -119,36 +90,14 @@ static int open_output(const struct protect_write *protect, struct file_replace 
 				   : file_replace_open_secret(file, path, err);
 }
 
-/*
- * Divide the recovery blocks among volumes of 1, 2, 4, ... blocks, or put them all into one, and
- * open a file for each volume.
- */
-static int open_volumes(struct write_context *w, struct err *err)
+static int open_volume(struct write_context *w, struct err *err)
 {
-	size_t total = w->config->recovery_count, largest_count = 0;
-	size_t capacity = w->config->has_one_volume ? total : 1;
-	int r = 0;
+	const int r = open_output(w->config, &w->volume, w->volume_path, err);
 
-	for (size_t first = 0; first < total; first += capacity, capacity *= 2) {
-		struct volume *v = &w->volumes[w->volume_count++];
-
-		v->first = first;
-		v->count = total - first < capacity ? total - first : capacity;
-		largest_count = v->count > largest_count ? v->count : largest_count;
-		v->file = (struct file_replace)FILE_REPLACE_INIT;
-	}
-	for (size_t i = 0; i < w->volume_count && r == 0; i++) {
-		struct volume *v = &w->volumes[i];
-
-		/* The two counts determine the widths of the numbers in the name. */
-		v->name = volume_path(w->config->stem, v, total, largest_count);
-		r = open_output(w->config, &v->file, v->name, err);
-		if (r < 0)
-			r = err_wrap(err, r, "%s", v->name);
-		else
-			set_permissions(w->config, &v->file, v->name);
-	}
-	return r;
+	if (r < 0)
+		return err_wrap(err, r, "%s", w->volume_path);
+	set_permissions(w->config, &w->volume, w->volume_path);
+	return 0;
 }
 
 /* The `load` callback of struct encode_job: read part of a slice. Return 1 or a negative errno. */
@@ -182,7 +131,7 @@ static void hash_slices(void *context, size_t first, const char *const *rows, si
 }
 
 /*
- * Write one computed piece of every recovery block into its volume, and add it to the MD5 of that
+ * Write one computed piece of every recovery block into the volume, and add it to the MD5 of that
  * block's packet. sums[i] holds `size` bytes of block i, starting at its offset `at`.
  */
 static int write_sums(void *context, uint64_t at, char *const *sums, size_t size,
@@ -192,16 +141,12 @@ static int write_sums(void *context, uint64_t at, char *const *sums, size_t size
 	int r = 0;
 
 	(void)pool;
-	for (size_t i = 0; i < w->volume_count; i++) {
-		const struct volume *v = &w->volumes[i];
+	for (size_t n = 0; n < w->config->recovery_count && r == 0; n++) {
+		const struct span bytes = span_of(sums[n], size);
 
-		for (size_t n = 0; n < v->count && r == 0; n++) {
-			struct span bytes = span_of(sums[v->first + n], size);
-
-			digest_add(w->hashes[v->first + n], bytes);
-			r = fd_write_at(v->file.fd, bytes,
-					packet_offset(w, n) + PAR2_RECOVERY_HEAD_BYTES + at);
-		}
+		digest_add(w->hashes[n], bytes);
+		r = fd_write_at(w->volume.fd, bytes,
+				packet_offset(w, n) + PAR2_RECOVERY_HEAD_BYTES + at);
 	}
 	return r;
 }
@@ -224,34 +169,31 @@ static int begin_hashes(struct write_context *w, struct err *err)
 }
 
 /*
- * Write the rest of a volume: the header of each recovery packet, and the copies of w->packets, the
- * packets that describe the set. packet_offset(w, n) is where recovery packet n starts.
+ * Write the rest of the volume: the header of each recovery packet, and the copies of w->packets,
+ * the packets that describe the set. packet_offset(w, n) is where recovery packet n starts.
  */
-static int end_volume(struct write_context *w, const struct volume *v)
+static int end_volume(struct write_context *w)
 {
-	size_t last_copy_position = w->config->has_one_volume ? 0 : v->count;
+	const size_t count = w->config->recovery_count;
 	char head[PAR2_RECOVERY_HEAD_BYTES];
 	uint8_t hash[LIMIT_DIGEST_BYTES];
 	struct md5 md5;
 	int r = 0;
 
 	/* Each header contains the MD5 of its packet, which is complete only now. */
-	for (size_t n = 0; n < v->count && r == 0; n++) {
-		par2_recovery_head(w->config->set, (uint32_t)(v->first + n), head);
-		r = digest_end(w->hashes[v->first + n], hash);
+	for (size_t n = 0; n < count && r == 0; n++) {
+		par2_recovery_head(w->config->set, (uint32_t)n, head);
+		r = digest_end(w->hashes[n], hash);
 		memcpy(&md5, hash, sizeof(md5));
 		par2_put_hash(head, &md5);
 		if (r == 0)
-			r = fd_write_at(v->file.fd, span_of(head, sizeof(head)),
+			r = fd_write_at(w->volume.fd, span_of(head, sizeof(head)),
 					packet_offset(w, n));
 	}
-	/*
-	 * Write a copy directly before the recovery packets 0, 1, 2, 4, 8 and so on, where the
-	 * number v->count stands for the end. A set with a single volume has only the first copy.
-	 */
-	for (size_t n = 0; n <= last_copy_position && r == 0; n = n == 0 ? 1 : 2 * n)
-		r = fd_write_at(v->file.fd, buf_span(&w->packets),
-				packet_offset(w, n) - w->packets.size);
+	if (r == 0)
+		r = fd_write_at(w->volume.fd, buf_span(&w->packets), 0);
+	if (r == 0 && w->config->has_last_copy)
+		r = fd_write_at(w->volume.fd, buf_span(&w->packets), packet_offset(w, count));
 	return r;
 }
 
@@ -277,8 +219,8 @@ static int build_packets(struct write_context *w, struct err *err)
 	return r;
 }
 
-/* Read all input files, and write the recovery blocks and checksums to the open volumes. */
-static int make_volumes(struct write_context *w, struct err *err)
+/* Read all input files, and write the recovery blocks and checksums to the open volume. */
+static int make_volume(struct write_context *w, struct err *err)
 {
 	const struct par2_set *set = w->config->set;
 	uint16_t *exponents = mem_zalloc(w->config->recovery_count, sizeof(*exponents));
@@ -304,8 +246,7 @@ static int make_volumes(struct write_context *w, struct err *err)
 	r = build_packets(w, err);
 	if (r < 0)
 		return r;
-	for (size_t i = 0; i < w->volume_count && r == 0; i++)
-		r = end_volume(w, &w->volumes[i]);
+	r = end_volume(w);
 	return r < 0 ? err_set_errno(err, r) : 0;
 }
 
@@ -329,9 +270,8 @@ static void write_rows(const struct write_context *w, const char *index)
 {
 	const struct protect_write *protect = w->config;
 
-	for (size_t i = 0; i < w->volume_count; i++)
-		protect_write_row(protect->json, w->volumes[i].name, w->volumes[i].count,
-				  protect->set->slice_size);
+	protect_write_row(protect->json, w->volume_path, protect->recovery_count,
+			  protect->set->slice_size);
 	protect_write_row(protect->json, index, 0, protect->set->slice_size);
 }
 
@@ -348,19 +288,17 @@ static bool is_named(const struct file_replace *f)
 }
 
 /*
- * Give the volumes and then the index file their final names. If that fails for one, remove them
- * all, because a partial set would block the next attempt, or look damaged.
+ * Give the volume and then the index file their final names. If that fails for one, remove
+ * both, because a partial set would block the next attempt, or look damaged.
  */
 static int name_files(struct write_context *w, struct file_replace *index, struct err *err)
 {
-	struct file_replace *files[VOLUMES_MAX + 1];
+	struct file_replace *files[] = { &w->volume, index };
 	size_t count = 0;
 	int r = 0;
 
-	for (; count <= w->volume_count && r == 0; count++) {
-		files[count] = count < w->volume_count ? &w->volumes[count].file : index;
+	for (; count < ARRAY_COUNT(files) && r == 0; count++)
 		r = file_replace_commit(files[count], err);
-	}
 	/* `count` includes the file whose commit has failed, which may have its name already. */
 	while (r < 0 && count-- > 0)
 		if (is_named(files[count]))
@@ -369,7 +307,7 @@ static int name_files(struct write_context *w, struct file_replace *index, struc
 }
 
 /*
- * Commit the volumes and then the index file. Sync all volumes first, because that is the slow
+ * Commit the volume and then the index file. Sync the volume first, because that is the slow
  * step, and an interruption during it then leaves no files.
  */
 static int commit(struct write_context *w, struct err *err)
@@ -385,13 +323,12 @@ static int commit(struct write_context *w, struct err *err)
 		r = fd_write(index.fd, buf_span(&w->packets));
 		r = r < 0 ? err_set_errno(err, r) : 0;
 	}
-	for (size_t i = 0; i < w->volume_count && r == 0; i++) {
-		r = fd_sync(w->volumes[i].file.fd);
+	if (r == 0) {
+		r = fd_sync(w->volume.fd);
 		r = r < 0 ? err_set_errno(err, r) : 0;
 	}
 	if (r == 0 && w->config->is_undone_by_signal) {
-		for (size_t i = 0; i < w->volume_count; i++)
-			cleanup_set(w->volumes[i].name);
+		cleanup_set(w->volume_path);
 		cleanup_set(index_path.data);
 	}
 	if (r == 0)
@@ -407,6 +344,7 @@ int protect_write(const struct protect_write *config, struct err *err)
 {
 	struct write_context w = { .config = config,
 				   .packets = BUF_INIT(LIMIT_PAR2_INDEX_BYTES),
+				   .volume = FILE_REPLACE_INIT,
 				   .reader = SLICE_READER_INIT(config->tree, config->progress) };
 	int r;
 
@@ -417,18 +355,17 @@ int protect_write(const struct protect_write *config, struct err *err)
 		buf_release(&w.packets);
 		return err_set(err, r, "the list of file names and checksums is too large");
 	}
+	w.volume_path = protect_write_volume_path(config->stem, config->recovery_count);
 	w.slices = mem_zalloc(config->set->slice_count, sizeof(*w.slices));
 	r = begin_hashes(&w, err);
 	if (r == 0)
-		r = open_volumes(&w, err);
+		r = open_volume(&w, err);
 	if (r == 0)
-		r = make_volumes(&w, err);
+		r = make_volume(&w, err);
 	if (r == 0)
 		r = commit(&w, err);
-	for (size_t i = 0; i < w.volume_count; i++) {
-		file_replace_release(&w.volumes[i].file);
-		mem_free(w.volumes[i].name);
-	}
+	file_replace_release(&w.volume);
+	mem_free(w.volume_path);
 	for (size_t i = 0; i < config->recovery_count; i++)
 		digest_free(w.hashes[i]);
 	mem_free(w.hashes);

@@ -1,6 +1,6 @@
 /*
- * Writes a new PAR2 set: an index file that holds only the checksums, and volumes that hold 1, 2,
- * 4, ... recovery blocks, or one volume that holds them all.
+ * Writes a new PAR2 set: an index file that holds only the checksums, and one volume that holds
+ * them too, together with the recovery blocks.
  */
 #ifndef CKCHECK_PAR2_PROTECT_WRITE_H
 #define CKCHECK_PAR2_PROTECT_WRITE_H
@@ -23,7 +23,7 @@ struct protect_write {
 	const struct stat *stats;
 	const char *stem; /* the new files are "STEM.par2" and "STEM.vol..." */
 	size_t recovery_count; /* total number of recovery blocks */
-	bool has_one_volume; /* which holds the checksums only once, at its start */
+	bool has_last_copy; /* the volume holds the checksums at its end too */
 	bool is_private; /* the new files get mode 0600, and root hands them over */
 	/* A signal that terminates the process, even after protect_write, removes the new files. */
 	bool is_undone_by_signal;
@@ -46,7 +46,7 @@ struct protect_write {
  */
 [[nodiscard]] int protect_write(const struct protect_write *config, struct err *err);
 
-/* Return the path of the only volume of a set with has_one_volume. The caller frees it. */
+/* Return the path of the volume of a set. The caller frees it. */
 char *protect_write_volume_path(const char *stem, size_t recovery_count);
 
 /* Write the JSON row for a newly written file that holds `blocks` recovery blocks. */

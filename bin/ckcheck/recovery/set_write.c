@@ -328,7 +328,6 @@ static int write_files(struct draft *draft, const char *stem, struct err *err)
 					      .stats = stats,
 					      .stem = stem,
 					      .recovery_count = draft->head.recovery_count,
-					      .has_one_volume = true,
 					      .is_private = true,
 					      .first_packet = buf_span(&packet),
 					      .jobs = w->options->jobs,

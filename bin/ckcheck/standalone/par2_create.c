@@ -268,7 +268,7 @@ static size_t recovery_count(const struct protect *p)
 	return count == 0 ? 1 : (size_t)count;
 }
 
-/* Hash the collected files, and write the set's index file and volumes. Log any error. */
+/* Hash the collected files, and write the set's index file and volume. Log any error. */
 static enum exit_code write_set(struct protect *protect, const char *stem)
 {
 	/* Each file is read twice: once for its MD5, and once slice by slice. */
@@ -277,6 +277,7 @@ static enum exit_code write_set(struct protect *protect, const char *stem)
 					      .tree = &protect->tree,
 					      .stats = protect->stats,
 					      .stem = stem,
+					      .has_last_copy = true,
 					      .is_undone_by_signal = true,
 					      .jobs = protect->config->jobs,
 					      .progress = &progress,

@@ -217,9 +217,10 @@ sub/large.damaged; remove it when you no longer need it"
 }
 
 @test "ckcheck: repair uses the intact packets of corrupt or truncated volumes" {
+	needs_program par2
 	head -c 409600 /dev/urandom >data
 	cp data good
-	ckcheck protect --block-size 4096 --redundancy 15 data
+	par2 create -q -s4096 -r15 data
 	overwrite data.par2 0 100
 	overwrite data.vol07+8.par2 0 3000
 	truncate -s -5000 data.vol07+8.par2
@@ -229,15 +230,40 @@ sub/large.damaged; remove it when you no longer need it"
 	cmp data good
 }
 
+@test "ckcheck protect: a set describes its files three times, and each description suffices" {
+	local repair loss size
+
+	needs_program par2
+	mkdir good
+	seq 300000 | split -l 1000 - good/
+	cp -a good p
+	ckcheck protect -r -o set.par2 p
+	assert_equal "$(echo set*)" "$(echo set.par2 set.vol0*+*.par2)"
+	assert_equal "$(cat set* | grep -ao 'PAR 2.0.Main' | wc -l)" 3
+	assert_compare "$(cat set* | wc -c)" -lt "$(($(cat p/* | wc -c) / 4))"
+	size=$(stat -c %s set.par2)
+	mkdir intact
+	cp -p set* intact
+	for repair in 'ckcheck repair' 'par2 repair -q'; do
+		for loss in "overwrite set.vol* 0 $size" "truncate -s -$size set.vol*"; do
+			cp -p intact/* .
+			rm set.par2 p/ab
+			eval "$loss"
+			run -0 $repair set.vol*
+			diff -r good p
+		done
+	done
+}
+
 @test "ckcheck: damaged volumes are reported, and the index file is not required" {
 	head -c 409600 /dev/urandom >data
 	ckcheck protect -o data.volume --block-size 4096 data # must not match data.vol*
 	ckcheck protect --block-size 4096 --redundancy 15 data
 	run -0 --separate-stderr ckcheck check data.par2
 	assert_stderr_is ''
-	truncate -s 9000 data.vol07+8.par2
+	truncate -s 19000 data.vol00+15.par2
 	run -0 --separate-stderr ckcheck check data.par2
-	assert_stderr_has 'data.vol07+8.par2: damaged: '
+	assert_stderr_has 'data.vol00+15.par2: damaged: '
 	rm data.par2
 	overwrite data 0 10
 	run -0 --separate-stderr ckcheck repair --purge data.par2
@@ -263,9 +289,9 @@ sub/large.damaged; remove it when you no longer need it"
 	ckcheck protect --block-size 4096 --redundancy 15 data
 	overwrite data 0 45000 # eleven blocks
 	# shellcheck disable=SC2016
-	run -0 --separate-stderr during_read vol07 '[ $2 -ge 4096 ]' \
+	run -0 --separate-stderr during_read vol00 '[ $2 -ge 4096 ]' \
 		ckcheck repair --purge data.par2
-	assert_stderr_has 'data.vol07+8.par2: input/output error: '
+	assert_stderr_has 'data.vol00+15.par2: input/output error: '
 	cmp data good
 }
 
@@ -536,7 +562,7 @@ harm()
 	needs_strace
 	mkdir canceled
 	seq 10000 >canceled/data
-	for number in 1 3; do
+	for number in 1 2; do
 		run -143 strace -o trace -e "inject=$calls,linkat:signal=TERM:when=$number" \
 			ckcheck protect --redundancy 50 canceled/data
 		assert_equal "$(ls -A canceled)" data
@@ -547,11 +573,12 @@ harm()
 @test "ckcheck: PAR2 volumes may be named vol03-06 or vol_1, and any of them opens the set" {
 	local number volume
 
+	needs_program par2
 	head -c 100K /dev/urandom >original
 	for format in 'vol%02d-%02d' 'vol_%d%.0s'; do
 		rm -f set.*
 		cp original data
-		ckcheck protect -o set --block-size 4096 --redundancy 30% data
+		par2 create -q -s4096 -r30 set data
 		number=0
 		for volume in set.vol*; do
 			number=$((number + 1))

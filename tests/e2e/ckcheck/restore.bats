@@ -122,7 +122,7 @@ while_repairing()
 	run -0 ckcheck protect --json data
 	jq -r '"\(.size) \(.path)"' <<<"$output" >printed
 	stat -c '%s %n' data.vol* data.par2 | cmp - printed
-	assert_equal "$(jq -s -c 'map(.blocks)' <<<"$output")" '[1,2,1,0]'
+	assert_equal "$(jq -s -c 'map(.blocks)' <<<"$output")" '[4,0]'
 	run -1 --separate-stderr ckcheck protect --json data
 	assert_output_is ''
 	run -0 ckcheck parity --json -o p -o q data other
