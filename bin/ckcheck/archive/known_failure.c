@@ -6,8 +6,6 @@
  */
 #include "bin/ckcheck/archive/known_failure.h"
 
-#include <string.h>
-
 #include "base/mem.h"
 #include "base/num.h"
 #include "collections/map.h"
@@ -15,27 +13,16 @@
 #include "os/log.h"
 #include "bin/ckcheck/lines/line_birth.h"
 #include "bin/ckcheck/scan/failure_sample.h"
-#include "bin/ckcheck/scan/hash_file.h"
 
 #include "base/banned.h"
 
-/* The lasting failures, one for each inode. */
+/* The failures, one for each inode. */
 struct failures {
 	struct map inodes; /* -> index in `items` */
 	struct manifest_edit_line *items; /* one that only the state knows has no name or digest */
 	size_t cap;
 	size_t kept_count; /* the first items are those of the merged lines */
 };
-
-bool known_failure_is_lasting(const struct manifest_edit_line *line)
-{
-	if (!line->stamp.has_failed || stamp_is_none(&line->stamp))
-		return false;
-	if (line->condition == CONDITION_CORRUPT || line->verified_s != 0)
-		return true; /* this very file has matched before */
-	/* A backup job may have delivered a new version of the file before its manifest. */
-	return !line->is_replaced;
-}
 
 static bool is_failed_file(const struct manifest_edit_line *line, const struct subtree_file *file)
 {
@@ -54,8 +41,7 @@ static bool is_failed_file(const struct manifest_edit_line *line, const struct s
 	return stamp_age(&now, then) == STAMP_SAME;
 }
 
-enum known_failure_file known_failure_examine(const struct manifest_edit_line *line,
-					      const struct subtree *tree)
+bool known_failure_is_present(const struct manifest_edit_line *line, const struct subtree *tree)
 {
 	struct subtree_cursor cursor;
 	struct subtree_file file;
@@ -64,30 +50,7 @@ enum known_failure_file known_failure_examine(const struct manifest_edit_line *l
 	subtree_cursor_init(&cursor, tree);
 	r = subtree_cursor_examine(&cursor, line->name, &file);
 	subtree_cursor_release(&cursor);
-	if (r < 0)
-		return subtree_is_unknown(r) ? KNOWN_FAILURE_SAME : KNOWN_FAILURE_MISSING;
-	return is_failed_file(line, &file) ? KNOWN_FAILURE_SAME : KNOWN_FAILURE_CHANGED;
-}
-
-bool known_failure_file_matches(const struct manifest_edit *edit, const struct manifest_edit *lines,
-				const struct manifest_edit_line *line)
-{
-	struct subtree tree;
-	bool matches;
-
-	subtree_init(&tree, SUBTREE_NO_LINKS);
-	matches = subtree_add(&tree, ".", &subtree_named) >= 0;
-	for (; line != nullptr && matches; line = manifest_edit_next(lines, line)) {
-		struct hash_job job = { .path = mem_copy(line->name, strlen(line->name)) };
-
-		manifest_edit_prepare_job(edit, line, &job);
-		job.tree = &tree;
-		hash_one(&job, /* progress */ nullptr);
-		matches = job.verdict == HASH_DONE && hash_match_name(&job) != nullptr;
-		mem_free(job.path);
-	}
-	subtree_release(&tree);
-	return matches;
+	return r < 0 ? subtree_is_unknown(r) : is_failed_file(line, &file);
 }
 
 static void add_failure(struct failures *failures, const struct manifest_edit_line *line)
@@ -95,8 +58,10 @@ static void add_failure(struct failures *failures, const struct manifest_edit_li
 	const struct span key = span_of(&line->stamp.inode, sizeof(line->stamp.inode));
 	const size_t index = failures->inodes.count;
 
-	if (!known_failure_is_lasting(line) || !map_add(&failures->inodes, key, index))
+	if (!line->stamp.has_failed || stamp_is_none(&line->stamp))
 		return;
+	if (!map_add(&failures->inodes, key, index))
+		return; /* it is a hard link, or another line of the same file */
 	failures->items = mem_room(failures->items, index, &failures->cap, sizeof(*line));
 	failures->items[index] = *line;
 }
@@ -104,9 +69,7 @@ static void add_failure(struct failures *failures, const struct manifest_edit_li
 static void on_record(void *context, const struct state_record *record)
 {
 	struct manifest_edit_line line = { .stamp = record->stamp,
-					   .verified_s = record->verified_s,
-					   .condition = record->condition,
-					   .is_replaced = record->is_replaced != 0 };
+					   .verified_s = record->verified_s };
 
 	line.stamp.birth = record->birth;
 	add_failure(context, &line);

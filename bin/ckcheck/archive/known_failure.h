@@ -1,5 +1,6 @@
 /*
- * Keeps a FAILED file from becoming good when another program changes the manifest.
+ * Keeps a FAILED file from becoming good when another program changes the manifest of a maintained
+ * archive, or of a tree that gets its first update.
  *
  * The invariant: while the state has a failure whose file has been neither replaced nor given
  * another mtime, every run either has that file's good checksum or refuses to write.
@@ -16,27 +17,11 @@
 #include "bin/ckcheck/scan/walk.h"
 #include "bin/ckcheck/state/state_source.h"
 
-/* What is now at the name of a file that has failed. */
-enum known_failure_file : uint8_t {
-	KNOWN_FAILURE_SAME, /* that file with the same mtime, unless an error hides it */
-	KNOWN_FAILURE_CHANGED, /* it has been replaced, or has another mtime */
-	KNOWN_FAILURE_MISSING
-};
-
-/* Return whether a line has a failure that must outlast a change of the manifest. */
-bool known_failure_is_lasting(const struct manifest_edit_line *line);
-
-/* Examine the file of a line that has failed. */
-enum known_failure_file known_failure_examine(const struct manifest_edit_line *line,
-					      const struct subtree *tree);
-
 /*
- * Read the file of an entry in `lines`, given by its first line, and return whether it has all the
- * entry's checksums. This tries the same algorithms as a scrub of `edit`, and stays beneath the
- * working directory.
+ * Return whether the file of a line that has failed is still at its name, with the same mtime. Also
+ * return true if an error hides the answer.
  */
-bool known_failure_file_matches(const struct manifest_edit *edit, const struct manifest_edit *lines,
-				const struct manifest_edit_line *line);
+bool known_failure_is_present(const struct manifest_edit_line *line, const struct subtree *tree);
 
 /*
  * Enforce the invariant on `edit`, into which the lines of `copy` have been merged. If either lists

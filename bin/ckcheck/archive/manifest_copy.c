@@ -167,11 +167,9 @@ enum exit_code manifest_copy_load(struct manifest_copy *copy, struct manifest_ed
 	char *backup_path =
 		path_join(span_str(edit->recovery), SPAN_LITERAL(RECOVERY_MANIFEST_COPY));
 	char *previous_path = sidecars_path(edit->path, SIDECAR_PREVIOUS);
-	char *failed_path = sidecars_path(edit->state, SIDECAR_FAILED);
 	const bool is_maintained = edit->history.updated_s != 0;
 	struct candidate file = examine(edit, edit->copy);
 	enum exit_code code = EXIT_YES;
-	uint64_t stray_count;
 
 	*copy = (struct manifest_copy){ .needs_record = false };
 	if (is_maintained) {
@@ -185,27 +183,20 @@ enum exit_code manifest_copy_load(struct manifest_copy *copy, struct manifest_ed
 			file = backup;
 		}
 	}
-	/* A tree that is only scrubbed, such as a backup, gets its manifests from elsewhere. */
-	if (!is_maintained && edit->has_state_header) {
-		const struct candidate failed = examine(edit, failed_path);
-
-		if (failed.error != -ENOENT && edit->stray_failures > 0)
-			file = failed;
-		copy->has_only_failures = edit->mode != EDIT_MANIFEST;
+	/* Before the first update, the tree may have received newer manifests from elsewhere. */
+	if (!is_maintained && edit->has_state_header)
 		copy->needs_record = true;
-	}
-	stray_count = copy->has_only_failures ? edit->stray_failures : edit->stray_records;
-	if (!copy->needs_record || stray_count > 0)
+	if (!copy->needs_record || edit->stray_records > 0)
 		code = load_if_different(copy, edit, &file, config, source);
 	mem_free(backup_path);
 	mem_free(previous_path);
-	mem_free(failed_path);
 	return code;
 }
 
 void manifest_copy_release(struct manifest_copy *copy)
 {
 	key_table_release(&copy->lines.names);
+	map_release(&copy->lines.stray_sizes);
 	mem_free(copy->lines.items);
 }
 

@@ -6,8 +6,6 @@
  * - the backup copy in the recovery directory, which is the newer one if the manifest was replaced
  *   with an old version together with its state.
  *
- * In a tree that is only scrubbed, it is STATE.failed, which a scrub leaves after a failure.
- *
  * Earlier releases kept no STATE.manifest. Until an update has written one, the backup copy or else
  * MANIFEST.previous stands in for it. Those may be outdated, so a line of theirs counts only if the
  * state has its record.
@@ -21,7 +19,6 @@
 struct manifest_copy {
 	struct manifest_edit lines; /* with their records; the text is in the manifest's arena */
 	bool needs_record; /* the copy may be outdated, so ignore its lines without records */
-	bool has_only_failures; /* the tree is only scrubbed, so its other lines do not count */
 };
 
 /*

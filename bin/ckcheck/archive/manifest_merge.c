@@ -14,7 +14,6 @@
 #include "collections/map.h"
 #include "bin/ckcheck/archive/known_failure.h"
 #include "bin/ckcheck/archive/manifest_copy.h"
-#include "bin/ckcheck/lines/line_verdict.h"
 #include "bin/ckcheck/scan/chdir.h"
 #include "bin/ckcheck/scan/walk.h"
 
@@ -54,57 +53,6 @@ static const struct manifest_edit_line *find_equal(const struct manifest_edit *l
 	return first;
 }
 
-bool manifest_merge_renews_failed(const struct manifest_edit *edit)
-{
-	return edit->mode == EDIT_STATE && edit->history.updated_s == 0 &&
-	       S_ISREG(edit->before.st_mode);
-}
-
-/* Return whether the manifest's format needs a size, which the lines of other formats lack. */
-static bool has_sizes(const struct manifest_edit *edit)
-{
-	return edit->style >= MANIFEST_HASHDEEP;
-}
-
-bool manifest_merge_needs_section(const struct manifest_edit *edit,
-				  const struct manifest_edit_line *line)
-{
-	const bool is_restored = line->source == SOURCE_LOST || line->source == SOURCE_ALTERED;
-
-	return is_restored && (has_sizes(edit) || manifest_edit_is_special(line));
-}
-
-/* Return whether the result may be written to a file, so that its lines must have one format. */
-static bool is_written(const struct manifest_edit *edit)
-{
-	return edit->mode == EDIT_MANIFEST || manifest_merge_renews_failed(edit);
-}
-
-/* Return whether the copy's entry, given by its first line, may replace what the manifest says. */
-static bool is_binding(const struct merge *m, const struct manifest_edit_line *old)
-{
-	enum known_failure_file file;
-
-	if (!is_usable(m, old))
-		return false;
-	if (!m->copy.has_only_failures)
-		return true;
-	old = line_verdict_worst(&m->copy.lines, old);
-	if (!known_failure_is_lasting(old))
-		return false;
-	file = known_failure_examine(old, &subtree_named);
-	if (file == KNOWN_FAILURE_MISSING) /* a file that is still listed may come back */
-		return manifest_edit_find(&m->loaded, span_str(old->name)) != NULL;
-	return file == KNOWN_FAILURE_SAME;
-}
-
-/* Return whether this is a scrub of a backup, and the copy's entry has a lasting failure. */
-static bool is_scrubbed_failure(const struct merge *m, const struct manifest_edit_line *old)
-{
-	return m->copy.has_only_failures && is_written(m->result) && is_usable(m, old) &&
-	       known_failure_is_lasting(line_verdict_worst(&m->copy.lines, old));
-}
-
 /* Return whether the loaded entry contradicts the copy's. Both are given by their first lines. */
 static bool is_altered(const struct merge *m, const struct manifest_edit_line *old_first,
 		       const struct manifest_edit_line *loaded_first)
@@ -141,21 +89,18 @@ static void restore_line(struct merge *m, const struct manifest_edit_line *old)
 	struct manifest_edit_line *line = manifest_edit_append_line(edit, old);
 	const struct manifest_edit_line *loaded =
 		manifest_edit_find(&m->loaded, span_str(old->name));
-	const bool needs_new_text = m->copy.lines.is_zero != edit->is_zero || has_sizes(edit) ||
+	const bool needs_new_text = m->copy.lines.is_zero != edit->is_zero ||
 				    (old == m->copy.lines.items && has_bom(old));
 
 	line->source = loaded == NULL ? SOURCE_LOST : SOURCE_ALTERED;
-	line->is_disputed = loaded != NULL && m->copy.has_only_failures && edit->mode == EDIT_STATE;
-	if (!is_written(edit))
-		return;
+	if (edit->mode != EDIT_MANIFEST)
+		return; /* only an update writes the result */
 	edit->is_changed = true;
 	if (line->is_symlink && needs_new_text) {
 		(void)manifest_edit_put_symlink(edit, line, old->name, manifest_edit_target(old));
-	} else if (manifest_edit_is_special(line)) {
-		manifest_edit_rewrite_special(edit, line);
 	} else if (!line->is_symlink && (needs_new_text || line->style != edit->style)) {
-		const bool fits = !has_sizes(edit) && manifest_can_name(edit->style, edit->is_zero,
-									span_str(old->name));
+		const bool fits =
+			manifest_can_name(edit->style, edit->is_zero, span_str(old->name));
 
 		line->style = (uint8_t)(fits ? edit->style : MANIFEST_TAGGED);
 		manifest_edit_rewrite(edit, line, manifest_edit_alg_of(edit, old),
@@ -190,38 +135,11 @@ static void copy_record(struct manifest_edit_line *line, const struct manifest_e
 static void keep_line(struct merge *m, const struct manifest_edit_line *loaded,
 		      const struct manifest_edit_line *old)
 {
-	const bool uses_old_text = old != NULL && !is_written(m->result);
+	const bool uses_old_text = old != NULL && m->result->mode != EDIT_MANIFEST;
 	const bool uses_old_record = old != NULL && old->has_record && !loaded->has_record;
 
 	copy_record(manifest_edit_append_line(m->result, uses_old_text ? old : loaded),
 		    uses_old_record ? old : loaded);
-}
-
-/* Keep a failure by this loaded entry from lasting, until its file has matched it. */
-static void mark_replaced(struct merge *m, const struct manifest_edit_line *loaded)
-{
-	for (; loaded != NULL; loaded = manifest_edit_next(&m->loaded, loaded))
-		m->loaded.items[loaded - m->loaded.items].is_replaced = true;
-}
-
-/* Choose between two entries that contradict each other, given by their first lines. */
-static void merge_altered(struct merge *m, const struct manifest_edit_line *old,
-			  const struct manifest_edit_line *loaded)
-{
-	const bool has_failed = is_scrubbed_failure(m, old);
-	const bool is_intact =
-		has_failed && known_failure_file_matches(m->result, &m->copy.lines, old);
-
-	/* The manifest has another algorithm. Its line keeps the failure until it is verified. */
-	if (is_intact && known_failure_file_matches(m->result, &m->loaded, loaded)) {
-		keep_line(m, loaded, line_verdict_worst(&m->copy.lines, old));
-	} else if (is_intact || is_binding(m, old)) { /* the manifest may list the damage */
-		restore_entry(m, old);
-	} else {
-		if (has_failed) /* the file is new, but its line may still list the damage */
-			mark_replaced(m, loaded);
-		keep_line(m, loaded, find_equal(&m->copy.lines, old, loaded));
-	}
 }
 
 static void merge_file(struct merge *m, const struct manifest_edit_line *loaded)
@@ -233,10 +151,10 @@ static void merge_file(struct merge *m, const struct manifest_edit_line *loaded)
 
 	if (merged != NULL && merged->source == SOURCE_ALTERED)
 		return; /* the copy has won at an earlier line of this file */
-	if (old == NULL && !m->copy.has_only_failures)
+	if (old == NULL)
 		manifest_edit_append_line(m->result, loaded)->source = SOURCE_FOREIGN;
-	else if (merged == NULL && old != NULL && is_altered(m, old, first))
-		merge_altered(m, old, first);
+	else if (merged == NULL && is_usable(m, old) && is_altered(m, old, first))
+		restore_entry(m, old);
 	else
 		keep_line(m, loaded, find_equal(&m->copy.lines, old, loaded));
 }
@@ -277,7 +195,7 @@ static void merge_lines(struct merge *m, const struct walk_limits *limits)
 		if (old->name == NULL || old->first != i || m->is_listed[i])
 			continue;
 		if (manifest_edit_find(&m->loaded, span_str(old->name)) == NULL &&
-		    !walk_excludes(limits, ".", old->name) && is_binding(m, old))
+		    !walk_excludes(limits, ".", old->name) && is_usable(m, old))
 			restore_entry(m, old);
 	}
 }

@@ -13,10 +13,8 @@
  * Only an update writes the result. Until then, each run merges again, and a scrub keeps the
  * records of the copy's lines in the state.
  *
- * A tree that is only scrubbed, such as a backup, follows the manifests that it receives. There,
- * the copy wins only for a file whose failure lasts (known_failure.h), or which has been restored
- * and matches only the copy. That copy is STATE.failed, which each scrub replaces with the result
- * while a file has failed.
+ * Nothing is merged in a tree that is only scrubbed, such as a backup, until its first update. Such
+ * a tree cannot tell a line that was made from damage from one that follows an edit in its source.
  */
 #ifndef CKCHECK_ARCHIVE_MANIFEST_MERGE_H
 #define CKCHECK_ARCHIVE_MANIFEST_MERGE_H
@@ -27,19 +25,10 @@
 /*
  * Merge the copy into `edit`, whose lines and state have just been loaded from `source`. Return
  * EXIT_YES. If a run that writes would lose records because the copy cannot be read or lacks
- * the line of a failure, log that and return an exit status.
+ * the line of a failure, log that and return an exit status. Call this only in a maintained archive
+ * or for an update.
  */
 enum exit_code manifest_merge(struct manifest_edit *edit, const struct verify_config *config,
 			      struct state_source *source);
-
-/* Return whether this run maintains STATE.failed. */
-bool manifest_merge_renews_failed(const struct manifest_edit *edit);
-
-/*
- * Return whether a line of the copy could not be given the manifest's format, so that STATE.failed
- * must hold it in a section of its own (MANIFEST_LOAD_SECTION).
- */
-bool manifest_merge_needs_section(const struct manifest_edit *edit,
-				  const struct manifest_edit_line *line);
 
 #endif

@@ -66,11 +66,12 @@ static enum exit_code check_state(const char *path)
 /* Without a manifest, a file with the name of the state cannot be taken for a damaged state. */
 static enum exit_code check_new_archive(const struct manifest_edit *edit)
 {
-	const enum exit_code code = manifest_state_check_missing(edit);
+	enum exit_code code = manifest_state_check_missing(edit);
 
 	if (code != EXIT_YES || edit->mode != EDIT_MANIFEST)
 		return code;
-	return check_state(edit->state);
+	code = check_state(edit->state);
+	return code == EXIT_YES ? manifest_state_check_no_failure(edit) : code;
 }
 
 /*
@@ -178,6 +179,7 @@ void manifest_edit_release(struct manifest_edit *edit)
 	state_lock_release(&edit->locks[0]);
 	subtree_release(&edit->tree);
 	key_table_release(&edit->names);
+	map_release(&edit->stray_sizes);
 	buf_release(&edit->key);
 	arena_release(&edit->arena);
 	mem_free(edit->items);

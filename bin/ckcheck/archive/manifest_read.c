@@ -81,6 +81,21 @@ static enum exit_code load_lines(struct manifest_edit *edit, const struct verify
 	return code;
 }
 
+/* Take back the lines that the loaded manifest has lost, or refuse to go on without them. */
+static enum exit_code recover_lines(struct manifest_edit *edit, const struct verify_config *config,
+				    struct state_source *source)
+{
+	if (source->is_pending)
+		return EXIT_YES; /* an update has written the manifest, and its copy may be older */
+	if (edit->history.updated_s == 0) {
+		const enum exit_code code = manifest_state_retire_failed(edit);
+
+		if (code != EXIT_YES || edit->mode != EDIT_MANIFEST)
+			return code; /* here, the manifest is the only source of checksums */
+	}
+	return manifest_merge(edit, config, source);
+}
+
 enum exit_code manifest_edit_read(struct manifest_edit *edit, const struct verify_config *config)
 {
 	enum exit_code code;
@@ -101,9 +116,8 @@ enum exit_code manifest_edit_read(struct manifest_edit *edit, const struct verif
 		code = exit_worse(code, edit->code);
 		manifest_state_load(edit, &source);
 	}
-	/* With is_pending, the manifest is the work of an update, and its copy may be older. */
-	if ((code == EXIT_YES || code == EXIT_MALFORMED) && edit->count > 0 && !source.is_pending)
-		code = exit_worse(code, manifest_merge(edit, config, &source));
+	if ((code == EXIT_YES || code == EXIT_MALFORMED) && edit->count > 0)
+		code = exit_worse(code, recover_lines(edit, config, &source));
 	state_source_close(&source);
 	if (code == EXIT_YES && source.is_pending && edit->is_writing)
 		code = finish_pending_save(edit);

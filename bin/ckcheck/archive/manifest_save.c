@@ -17,15 +17,6 @@
  * updates from recording edits or deletions unattended, because an accident is suspected or the
  * state lacks some failures. Failures and stops together are "damage", and are saved even if a
  * run's other changes are not.
- *
- * In a tree that is only scrubbed, the good line of every failure is kept in STATE.failed until
- * the failure is resolved (known_failure.h). That file gets the lines in memory, because the
- * manifest on disk may lack them. A record is keyed by the text of its line, which the merge may
- * have converted, so the order is:
- *
- * 1. The failures are added to the state, which keeps their old records too.
- * 2. STATE.failed is replaced.
- * 3. Only then may new failures be printed, and the old records be dropped.
  */
 #include "bin/ckcheck/lines/manifest_edit.h"
 
@@ -41,11 +32,8 @@
 #include "os/fs/file.h"
 #include "os/log.h"
 #include "bin/ckcheck/archive/backup.h"
-#include "bin/ckcheck/archive/known_failure.h"
-#include "bin/ckcheck/archive/manifest_merge.h"
 #include "bin/ckcheck/archive/manifest_state.h"
 #include "bin/ckcheck/manifest/mac.h"
-#include "bin/ckcheck/manifest/manifest_load.h"
 #include "bin/ckcheck/repair/directory_access.h"
 #include "bin/ckcheck/scan/sidecars.h"
 #include "bin/ckcheck/scan/subtree.h"
@@ -88,31 +76,20 @@ static int check_unmodified(const struct manifest_edit *edit)
 	return r < 0 ? r : identity.checksum == edit->identity.checksum;
 }
 
-static void write_record(const struct manifest_edit *edit, struct span text, struct out *out)
-{
-	out_add(out, text);
-	out_char(out, edit->is_zero ? '\0' : '\n');
-}
-
 /* Write the lines and their HMAC to a new file. Return 0 or a negative errno. */
 static int write_lines(const struct manifest_edit *edit, int fd, struct err *err)
 {
 	struct buf scratch = BUF_INIT(SIZE_MAX);
-	bool has_sections = false;
 	struct out out;
 	int r;
 
 	out_open(&out, fd);
-	for (size_t i = 0; i < edit->count; i++)
-		if (manifest_merge_needs_section(edit, &edit->items[i]))
-			has_sections = true;
-		else if (manifest_edit_is_retained(edit, &edit->items[i]))
-			write_record(edit, manifest_edit_text(&edit->items[i], &scratch), &out);
-	for (size_t i = 0; i < edit->count && has_sections; i++)
-		if (manifest_merge_needs_section(edit, &edit->items[i])) {
-			write_record(edit, SPAN_LITERAL(MANIFEST_LOAD_SECTION), &out);
-			write_record(edit, manifest_edit_text(&edit->items[i], &scratch), &out);
-		}
+	for (size_t i = 0; i < edit->count; i++) {
+		if (!manifest_edit_is_retained(edit, &edit->items[i]))
+			continue;
+		out_add(&out, manifest_edit_text(&edit->items[i], &scratch));
+		out_char(&out, edit->is_zero ? '\0' : '\n');
+	}
 	buf_release(&scratch);
 	r = out_finish(&out);
 	if (r < 0)
@@ -442,74 +419,16 @@ static void save_damage(struct manifest_edit *edit)
 	mem_free(backup);
 }
 
-static bool has_lasting_failure(const struct manifest_edit *edit)
-{
-	for (size_t i = 0; i < edit->count; i++)
-		if (known_failure_is_lasting(&edit->items[i]))
-			return true;
-	return false;
-}
-
-/* Return whether STATE.failed must be written. Once is enough, since a scrub changes no line. */
-static bool is_failed_copy_due(const struct manifest_edit *edit)
-{
-	return manifest_merge_renews_failed(edit) && !edit->has_tried_failed_copy &&
-	       has_lasting_failure(edit);
-}
-
-static bool is_failed_copy_obsolete(const struct manifest_edit *edit)
-{
-	if (edit->mode == EDIT_MANIFEST)
-		return edit->history.updated_s != 0; /* STATE.manifest has taken its place */
-	return manifest_merge_renews_failed(edit) && !has_lasting_failure(edit);
-}
-
-/* Replace STATE.failed with the lines in memory, and set failed_copy_code. Log any error. */
-static void write_failed_copy(struct manifest_edit *edit)
-{
-	char *path = sidecars_path(edit->state, SIDECAR_FAILED);
-	struct file_replace file;
-	struct err err;
-	int r = file_replace_open_private(&file, path, &err);
-
-	if (r == 0)
-		r = backup_limit_access(&file, /* old */ nullptr, edit->path, &err);
-	if (r == 0)
-		r = write_lines(edit, file.fd, &err);
-	if (r == 0)
-		r = file_replace_commit(&file, &err);
-	file_replace_release(&file);
-	edit->has_tried_failed_copy = true;
-	edit->failed_copy_code = r == 0 ? EXIT_YES : log_unwritten(path, r, &err);
-	mem_free(path);
-}
-
-static void remove_beside_state(const struct manifest_edit *edit, const char *suffix)
-{
-	char *path = sidecars_path(edit->state, suffix);
-
-	(void)subtree_remove(&subtree_own, path); /* usually it does not exist */
-	mem_free(path);
-}
-
 enum exit_code manifest_edit_save_state(struct manifest_edit *edit)
 {
-	enum exit_code code;
+	const enum exit_code code = write_state(edit, edit->state, &edit->identity);
+	char *pending;
 
-	if (is_failed_copy_due(edit)) {
-		save_damage(edit);
-		write_failed_copy(edit);
-	}
-	if (edit->failed_copy_code != EXIT_YES)
-		return edit->failed_copy_code;
-	code = write_state(edit, edit->state, &edit->identity);
 	if (code != EXIT_YES)
 		return code;
-	remove_beside_state(edit, SIDECAR_PENDING);
-	if (is_failed_copy_obsolete(edit)) {
-		remove_beside_state(edit, SIDECAR_FAILED);
-		edit->has_tried_failed_copy = false;
-	}
+	pending = sidecars_path(edit->state, SIDECAR_PENDING);
+	(void)subtree_remove(&subtree_own, pending); /* usually it does not exist */
+	mem_free(pending);
 	edit->is_cache_changed = edit->is_copied_state = false;
 	outlast_mtime(edit->identity.mtime_ns);
 	return EXIT_YES;
@@ -528,8 +447,6 @@ void manifest_edit_report(struct manifest_edit *edit)
 		const uint64_t start_ms = clock_now_ms();
 
 		save_damage(edit);
-		if (!edit->is_copied_state && is_failed_copy_due(edit))
-			write_failed_copy(edit);
 		edit->has_new_damage = false;
 		manifest_edit_pace_reports(edit, start_ms);
 	}

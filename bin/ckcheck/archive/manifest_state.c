@@ -101,17 +101,57 @@ static enum exit_code check_no_copy(const struct manifest_edit *edit, const char
 enum exit_code manifest_state_check_missing(const struct manifest_edit *edit)
 {
 	char *backup = path_join(span_str(edit->recovery), SPAN_LITERAL(RECOVERY_MANIFEST_COPY));
-	char *failed = sidecars_path(edit->state, SIDECAR_FAILED);
 	enum exit_code code = check_no_copy(edit, backup, edit->recovery);
 
 	if (code == EXIT_YES)
 		code = check_interrupted(edit);
 	if (code == EXIT_YES)
 		code = check_no_copy(edit, edit->copy, edit->copy);
-	if (code == EXIT_YES && subtree_has(&subtree_own, edit->state)) /* which has the failures */
-		code = check_no_copy(edit, failed, failed);
 	mem_free(backup);
-	mem_free(failed);
+	return code;
+}
+
+enum exit_code manifest_state_check_no_failure(const struct manifest_edit *edit)
+{
+	const struct state_paths paths = { .state = edit->state, .recovery = edit->recovery };
+	struct state_source source;
+	const bool has_failure = state_source_open(&source, &paths, &edit->identity) == 0 &&
+				 source.has_header && state_source_has_failure(&source);
+
+	state_source_close(&source);
+	if (!has_failure)
+		return EXIT_YES;
+	log_error_hint(LOG_TEXT("%s: the manifest is missing, but its state has a FAILED file",
+				edit->name),
+		       "copy the manifest from the original tree or a backup; only for a new "
+		       "archive, remove %s, after which an update records damaged files as good",
+		       HINT_PATH(edit->state));
+	return EXIT_NO_INPUT;
+}
+
+enum exit_code manifest_state_retire_failed(struct manifest_edit *edit)
+{
+	char *path = sidecars_path(edit->state, SIDECAR_FAILED);
+	const bool is_obsolete =
+		edit->has_state_header && !edit->is_state_damaged && edit->stray_failures == 0;
+	enum exit_code code = EXIT_YES;
+	struct stat st;
+	const int r = subtree_stat_regular(&subtree_own, path, &st);
+
+	if (r == 0 && is_obsolete && edit->is_writing)
+		(void)subtree_remove(&subtree_own, path); /* the next run tries again */
+	edit->is_merge_incomplete = !is_obsolete && (r == 0 || subtree_is_unknown(r));
+	if (edit->is_merge_incomplete && edit->mode != EDIT_NOTHING) {
+		log_error_hint(
+			LOG_TEXT("cannot use %s: %s may hold the only good checksum of a "
+				 "FAILED file",
+				 edit->name, path),
+			"run 'ckcheck diff %s %s', or 'ckcheck check %s' if their algorithms "
+			"differ; restore each file or line that is wrong, and then remove %s",
+			HINT_PATH(path), HINT_PATH(edit->name), HINT_PATH(path), HINT_PATH(path));
+		code = EXIT_NO;
+	}
+	mem_free(path);
 	return code;
 }
 
@@ -228,16 +268,23 @@ static struct manifest_edit_line *find_line(struct loader *loader, uint64_t key)
 	return &edit->items[loader->next++];
 }
 
+static void add_stray(struct manifest_edit *edit, const struct stamp *stamp)
+{
+	edit->stray_records++;
+	if (!stamp->has_failed)
+		return;
+	edit->stray_failures++;
+	(void)map_add(&edit->stray_sizes, span_of(&stamp->size, sizeof(stamp->size)), 0);
+}
+
 /* Copy a record of the state file into its line, unless that line already has a record. */
 static void on_record(void *context, const struct state_record *record)
 {
 	struct loader *loader = context;
 	struct manifest_edit_line *line = find_line(loader, record->key);
 
-	if (line == NULL) {
-		loader->lines->stray_records++;
-		loader->lines->stray_failures += record->stamp.has_failed;
-	}
+	if (line == NULL)
+		add_stray(loader->lines, &record->stamp);
 	if (line == NULL || line->name == NULL || line->has_record)
 		return;
 	line->has_record = true;

@@ -14,6 +14,17 @@
  */
 enum exit_code manifest_state_check_missing(const struct manifest_edit *edit);
 
+/* Likewise, but refuse if the state has a failure, which a new manifest would end. */
+enum exit_code manifest_state_check_no_failure(const struct manifest_edit *edit);
+
+/*
+ * Deal with STATE.failed, in which 1.0.0-rc.12 kept the lines of the failed files of a tree that
+ * is only scrubbed. If the loaded state shows that the manifest has all these lines, a run that
+ * writes removes the file. Otherwise set is_merge_incomplete, and unless the mode is EDIT_NOTHING,
+ * log the remedy and return EXIT_NO.
+ */
+enum exit_code manifest_state_retire_failed(struct manifest_edit *edit);
+
 /*
  * Open the state, before the manifest is parsed. Return EXIT_YES, or log the error and return its
  * exit status, which is EXIT_MALFORMED if the manifest is corrupt. Close `source` in either case.

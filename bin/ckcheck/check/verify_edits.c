@@ -24,31 +24,23 @@ struct verify_edits_file {
 	uint32_t file; /* in the core, or ARCHIVE_NONE if only the state shows its damage */
 };
 
-static void note_failure(void *context, const struct state_record *record)
-{
-	bool *has_failure = context;
-
-	*has_failure |= record->stamp.has_failed;
-}
-
 /*
  * Compare the manifest with its copy. Neither may be loaded if -r has found a packed one, because
  * it would be unpacked without a bound.
  */
 static void compare_with_copy(struct verify_edits *edits)
 {
-	const bool has_updates = edits->source.header.history.updated_s != 0;
-	char *path = sidecars_path(edits->state, has_updates ? SIDECAR_COPY : SIDECAR_FAILED);
+	char *path = sidecars_path(edits->state, SIDECAR_COPY);
 	struct manifest_identity copy;
 	const int r = manifest_identity_at(path, &copy);
-	bool may_differ = false;
+	bool may_differ;
 	struct err err;
 
 	edits->may_load = !edits->config->is_recursive ||
 			  (manifest_file_check_plain(edits->manifest, &err) == 0 &&
 			   (r < 0 || manifest_file_check_plain(path, &err) == 0));
 	if (r == -ENOENT) /* the line of a failure may be gone with the copy */
-		state_source_read(&edits->source, note_failure, &may_differ);
+		may_differ = state_source_has_failure(&edits->source);
 	else /* a copy that cannot be read may differ; the merge finds out whether that matters */
 		may_differ = r < 0 || copy.checksum != edits->checksum;
 	edits->differs_from_copy = edits->may_load && may_differ;
@@ -122,8 +114,8 @@ static bool load(struct verify_edits *edits)
 
 void verify_edits_begin(struct verify_edits *edits, const struct verify_config *config)
 {
-	if (!edits->has_state)
-		return;
+	if (!edits->has_state || edits->source.header.history.updated_s == 0)
+		return; /* where no update has run, only the manifest counts */
 	edits->config = config;
 	compare_with_copy(edits);
 	edits->is_maintained =

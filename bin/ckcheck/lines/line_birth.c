@@ -63,9 +63,6 @@ int line_birth_examine(struct manifest_edit *edit, struct subtree_cursor *cursor
 		struct manifest_edit_line *line = &edit->items[index];
 
 		edit->is_cache_changed |= line_birth_observe(line, file);
-		/* The merge has found that this is no new version, so the failure must last. */
-		if (line->is_disputed)
-			line->is_replaced = false;
 		index = line->next;
 	} while (index != 0);
 	return 0;

@@ -43,10 +43,6 @@ void line_verdict_set_restored(struct manifest_edit *edit, struct manifest_edit_
 		then.has_former_inode || (then.has_failed && !line->is_only_wanted);
 
 	manifest_edit_set_verified(edit, line, stamp);
-	if (line->is_disputed) {
-		line->stamp.has_failed = true;
-		line->condition = CONDITION_DOUBTFUL;
-	}
 	if (stamp_is_none(&then) || then.inode == stamp.inode)
 		return;
 	if (!was_damaged && !line->is_replaced)
@@ -245,7 +241,7 @@ bool line_verdict_settle(struct judgement *j, bool is_partial)
 	else
 		judgement_survey(j);
 	/* A tree on which no update has ever run counts as a copy as a whole. */
-	if (!is_partial)
+	if (!is_partial || !is_maintained)
 		judgement_count_copies(j, /* is_whole_tree */ !is_maintained);
 	judgement_finish(j);
 	for (size_t i = 0; i < j->core.record_count; i++) {
@@ -355,9 +351,11 @@ bool line_verdict_has_failed(const struct manifest_edit *edit,
 
 void line_verdict_log_removed(const struct manifest_edit *edit, const struct failure_sample *files)
 {
+	const bool is_copy = edit->mode == EDIT_STATE && edit->history.updated_s == 0;
+
 	log_error_hint(LOG_TEXT("%s: %llu MISSING (after an earlier failure)%s", edit->name,
 				(unsigned long long)files->count, failure_sample_text(files)),
-		       LINE_VERDICT_REMOVED_HINT);
+		       "%s", is_copy ? LINE_VERDICT_COPY_HINT : LINE_VERDICT_REMOVED_HINT);
 }
 
 struct manifest_edit_line *line_verdict_worst(const struct manifest_edit *edit,

@@ -88,6 +88,10 @@ void line_verdict_log_removed(const struct manifest_edit *edit, const struct fai
 	"if files were renamed or renumbered, first run the usual update command and follow " \
 	"its hints"
 
+/* For the missing files of a tree that is only scrubbed. */
+#define LINE_VERDICT_COPY_HINT \
+	"copy the files again, or run the scrub with --restore PATH and --from DIR"
+
 #define LINE_VERDICT_REMOVED_HINT \
 	"restore each file at once, with scrub --restore PATH or from a backup, because edits " \
 	"to other files use up its recovery data; to give a file up, run the update once with " \

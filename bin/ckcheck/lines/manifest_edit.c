@@ -195,28 +195,6 @@ void manifest_edit_rewrite(struct manifest_edit *edit, struct manifest_edit_line
 	set_entry(edit, line, line->name, alg, digest);
 }
 
-void manifest_edit_rewrite_special(struct manifest_edit *edit, struct manifest_edit_line *line)
-{
-	const struct manifest_edit_extra extra = manifest_edit_extra_of(line);
-	const uint32_t alg = manifest_edit_alg_of(edit, line);
-	const struct manifest_line entry = {
-		.name = span_str(line->name),
-		.digest = line->digest,
-		.tag = alg == 0 ? extra.checksum.name
-				: digest_alg((enum digest_id)__builtin_ctz(alg))->tag,
-		.encoding = line->encoding,
-		.part_count = extra.part_count,
-		.size = extra.size,
-	};
-	struct span text;
-
-	if (!manifest_can_name(line->style, edit->is_zero, entry.name))
-		line->style = MANIFEST_TAGGED;
-	manifest_write_line(&edit->text, line->style, edit->is_zero, &entry);
-	text = out_drain(&edit->text);
-	store_text(edit, line, span_of(text.data, text.len - 1), entry.digest, &extra);
-}
-
 /* The target follows the name in memory. */
 static void store_symlink(struct manifest_edit *edit, struct manifest_edit_line *line,
 			  struct span text, struct span name, struct span target)

@@ -23,6 +23,7 @@
 #include "base/err.h"
 #include "codec/manifest/manifest.h"
 #include "collections/key_table.h"
+#include "collections/map.h"
 #include "bin/ckcheck/manifest/verify_config.h"
 #include "bin/ckcheck/scan/hash_file.h"
 #include "bin/ckcheck/scan/subtree.h"
@@ -101,11 +102,6 @@ struct manifest_edit_line {
 	bool has_lost_verification : 1; /* this run has found another birth than the verified one */
 	bool has_lost_failure : 1; /* its file failed by a line that is gone (known_failure.h) */
 	bool is_only_wanted : 1; /* it counts as failed only because this run is to restore it */
-	/*
-	 * A scrub holds this line of a failure against a backup's manifest. Its file stays failed
-	 * even if it is intact, or the next scrub would follow that manifest.
-	 */
-	bool is_disputed : 1;
 };
 
 /* The parts of an entry that only formats which cannot be updated have. */
@@ -136,11 +132,10 @@ struct manifest_edit {
 	bool is_state_damaged; /* the state file could not be read completely */
 	/* The records of the state that belong to no line, and the failures among them. */
 	uint64_t stray_records, stray_failures;
+	struct map stray_sizes; /* its keys are the file sizes (uint64_t) of those failures */
 	bool is_merge_incomplete; /* lines may be lost, and no copy can supply them */
 	bool is_cut_off; /* its lines were read from STATE.manifest (manifest_copy_is_cut_off) */
 	bool has_current_copy; /* STATE.manifest has the contents of the manifest */
-	bool has_tried_failed_copy; /* this run has tried to write STATE.failed */
-	enum exit_code failed_copy_code; /* the result of that */
 	bool is_other_tree; /* manifest_tree_open has found that the state is not for this tree */
 	bool is_copied_state; /* verifications of another copy have been forgotten */
 	bool is_copied_archive; /* an update has maintained that other copy */
@@ -263,9 +258,6 @@ struct manifest_edit_line *manifest_edit_add(struct manifest_edit *edit, const c
 void manifest_edit_rewrite(struct manifest_edit *edit, struct manifest_edit_line *line,
 			   uint32_t alg, const uint8_t *digest);
 
-/* Write a special line anew in its own format, for the terminator of `edit`. */
-void manifest_edit_rewrite_special(struct manifest_edit *edit, struct manifest_edit_line *line);
-
 /* Return the recorded target of a symbolic link. */
 const char *manifest_edit_target(const struct manifest_edit_line *line);
 
@@ -347,8 +339,8 @@ enum exit_code manifest_edit_save(struct manifest_edit *edit);
 enum exit_code manifest_edit_save_copy(struct manifest_edit *edit);
 
 /*
- * Replace the state file, whether or not it has changed, and write or remove STATE.failed. The
- * lines must not have been changed since they were loaded or saved. Errors are handled as above.
+ * Replace the state file, whether or not it has changed. The lines must not have been changed since
+ * they were loaded or saved. Errors are handled as above.
  */
 enum exit_code manifest_edit_save_state(struct manifest_edit *edit);
 

@@ -32,14 +32,7 @@ static void on_entry(void *context, struct entry_record *record)
 static void on_comment(void *context, struct span text)
 {
 	struct loader *loader = context;
-	struct entry_reader *reader = &loader->reader;
 
-	if (reader->original != NULL && span_equal(text, SPAN_LITERAL(MANIFEST_LOAD_SECTION))) {
-		const bool is_zero = reader->parser.is_zero;
-
-		reader->parser = verify_manifest_reader(reader->config, reader->original);
-		reader->parser.is_zero = is_zero;
-	}
 	loader->fn(loader->context, text, /* entry */ NULL);
 }
 

@@ -31,9 +31,6 @@ typedef void manifest_load_fn(void *context, struct span record,
 enum exit_code manifest_load(const struct verify_config *config, const char *path,
 			     manifest_load_fn *fn, void *context);
 
-/* In a copy, the records after this comment are read like the start of another manifest. */
-#define MANIFEST_LOAD_SECTION "# in another format:"
-
 /* Like manifest_load, but interpret the records as if the file had the name `original`. */
 enum exit_code manifest_load_copy(const struct verify_config *config, const char *path,
 				  const char *original, manifest_load_fn *fn, void *context);

@@ -41,7 +41,7 @@ struct sidecars {
 #define SIDECAR_PENDING ".new" /* likewise */
 #define SIDECAR_LOG ".log"
 #define SIDECAR_COPY ".manifest" /* the manifest as the last update left it */
-#define SIDECAR_FAILED ".failed" /* where no update runs: the good lines of failed files */
+#define SIDECAR_FAILED ".failed" /* left by 1.0.0-rc.12: the good lines of failed files */
 
 /* The directory in which fetch --repair saves old versions. */
 #define SIDECAR_REPLACED ".holdfast-replaced"

@@ -24,6 +24,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
@@ -50,6 +51,23 @@ struct scrub_job {
 
 static_assert(offsetof(struct scrub_job, hash) == 0, "hash_pool requires it");
 
+/* Warn once that the state of a tree that is only scrubbed is about to lose failures. */
+static void warn_of_dropped_failures(struct manifest_edit *edit)
+{
+	const uint64_t count = edit->stray_failures;
+
+	if (edit->history.updated_s != 0 || count == 0)
+		return;
+	log_warning_hint(
+		LOG_TEXT("%s: forgetting %llu failure%s, because the manifest has changed or "
+			 "dropped the line%s",
+			 edit->name, (unsigned long long)count, num_plural(count),
+			 num_plural(count)),
+		"a manifest that was made from damaged files hides the damage; to prevent "
+		"that, maintain it with 'ckcheck update' in the original tree");
+	edit->stray_failures = 0;
+}
+
 void reading_save(struct scrub *s)
 {
 	uint64_t start_ms = clock_now_ms(), interval_ms;
@@ -61,8 +79,10 @@ void reading_save(struct scrub *s)
 	const bool must_leave_state = s->lines.is_copied_state && s->config->check.only.count > 0;
 	enum exit_code code = EXIT_YES;
 
-	if (!s->has_save_failed && !must_leave_state)
+	if (!s->has_save_failed && !must_leave_state) {
+		warn_of_dropped_failures(&s->lines);
 		code = manifest_edit_save_state(&s->lines);
+	}
 	s->has_save_failed |= code != EXIT_YES;
 	/* The change log is written only after the state has been saved. */
 	s->code = exit_worse(s->code, s->has_save_failed ? code : change_log_save(s->log));

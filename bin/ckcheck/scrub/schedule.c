@@ -4,7 +4,7 @@
  *
  * 1. Rechecks: files that were not OK in an earlier run. They come first, so that a file that has
  *    been fixed does not stay marked. They may use at most half of the budget, which guarantees
- *    progress on the other files.
+ *    progress on the other files. They include files that may have failed by another line.
  * 2. Old files: all files in neither of the other groups, the least recently verified first. Those
  *    that were never verified lead, in random order, so that every file is eventually read even if
  *    the record of verifications keeps getting lost.
@@ -130,6 +130,18 @@ enum {
 };
 
 /*
+ * Return whether a file of a tree that is only scrubbed may have failed by a line that has since
+ * been renamed or converted, so that this run drops the failure.
+ */
+static bool may_have_failed(const struct scrub *s, size_t index)
+{
+	const uint64_t size = s->files[index].size;
+
+	return s->lines.history.updated_s == 0 && !s->lines.items[index].has_record &&
+	       map_find(&s->lines.stray_sizes, span_of(&size, sizeof(size))) != NULL;
+}
+
+/*
  * Return the sort key of a file for the queue: its group, and a time that orders it within the
  * group. For a file that was OK, that is when it was last verified.
  */
@@ -139,6 +151,8 @@ static struct place place_of(const struct scrub *s, size_t index)
 	enum file_condition condition = line_verdict_worst(&s->lines, line)->condition;
 	struct place p = { .group = GROUP_OLD, .time = line->verified_s, .line = (uint32_t)index };
 
+	if (may_have_failed(s, index)) /* it leads, because a known failure is reported unread */
+		return (struct place){ .group = GROUP_FAILED, .line = (uint32_t)index };
 	if (condition != CONDITION_GOOD) {
 		/*
 		 * A recheck. The most recently changed file is the most likely to have been fixed,

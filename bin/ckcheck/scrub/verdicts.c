@@ -29,7 +29,9 @@
 #define ACCEPT_HINT \
 	"if you changed a file yourself, add --accept PATH to the usual update command once, " \
 	"or --accept-from FILE for many"
-#define KEEP_HINT "to keep it as it is, touch it and regenerate the manifest"
+#define KEEP_HINT \
+	"if the change is deliberate, record it with 'ckcheck update' in the original tree, and " \
+	"copy the manifest again"
 
 enum {
 	DAY_S = 24 * 3600,
@@ -120,7 +122,6 @@ static bool are_most_missing(const struct scrub *s)
 struct totals {
 	struct failure_sample files[FINDING_COUNT];
 	struct failure_sample removed; /* missing files that had failed; not in `files` */
-	struct failure_sample disputed; /* intact files that the manifest contradicts */
 };
 
 static bool is_removed_failure(const struct scrub *s, size_t index)
@@ -145,16 +146,17 @@ static void count_findings(struct scrub *s, struct totals *t)
 		if (file->finding == FINDING_NONE && s->config->restored.count == 0) {
 			enum file_condition before = line_verdict_worst(&s->lines, line)->condition;
 
-			/* An earlier MISSING is outdated: this run has seen the file. */
+			/* This run has seen the file, which ends a MISSING, but not a failure. */
 			if (before != CONDITION_GOOD && before != CONDITION_MISSING)
 				file->finding = (uint8_t)reading_finding_of(before);
+			else if (before == CONDITION_MISSING &&
+				 line_verdict_has_failed(&s->lines, line))
+				file->finding = FINDING_DOUBTFUL;
 		}
 		if (is_removed_failure(s, i)) /* it had failed, and is now missing */
 			failure_sample_add(&t->removed, line->name);
 		else if (file->finding > FINDING_REPAIRED) /* all later findings are problems */
 			failure_sample_add(&t->files[file->finding], line->name);
-		else if (line->is_disputed)
-			failure_sample_add(&t->disputed, line->name);
 	}
 }
 
@@ -225,14 +227,6 @@ static void log_failures(struct scrub *s, const struct totals *t)
 		log_hint(VERIFY_UNREADABLE_HINT);
 	if (t->removed.count > 0) { /* files that had failed, and are now missing */
 		line_verdict_log_removed(&s->lines, &t->removed);
-		s->code = exit_worse(s->code, EXIT_NO);
-	}
-	if (t->disputed.count > 0) {
-		log_error_hint(LOG_TEXT("%s lists another checksum for %llu intact file%s%s",
-					s->lines.name, (unsigned long long)t->disputed.count,
-					num_plural(t->disputed.count),
-					failure_sample_text(&t->disputed)),
-			       "correct or regenerate the manifest, and run the scrub again");
 		s->code = exit_worse(s->code, EXIT_NO);
 	}
 	if (log_finding(s, t, FINDING_CORRUPT, " (corrupt)", EXIT_NO)) {

@@ -159,6 +159,21 @@ void state_source_read(struct state_source *s, state_record_fn *fn, void *contex
 	state_source_read_backup(s, fn, context);
 }
 
+static void note_failure(void *context, const struct state_record *record)
+{
+	bool *has_failure = context;
+
+	*has_failure |= record->stamp.has_failed;
+}
+
+bool state_source_has_failure(struct state_source *s)
+{
+	bool has_failure = false;
+
+	state_source_read(s, note_failure, &has_failure);
+	return has_failure;
+}
+
 void state_source_read_backup(struct state_source *s, state_record_fn *fn, void *context)
 {
 	if (s->backup_fd >= 0)

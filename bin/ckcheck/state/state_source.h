@@ -57,6 +57,9 @@ void state_source_close(struct state_source *s);
  */
 void state_source_read(struct state_source *s, state_record_fn *fn, void *context);
 
+/* Return whether one of those records is a failure. */
+bool state_source_has_failure(struct state_source *s);
+
 /* Pass the records of the backup copy to fn, if there is one. */
 void state_source_read_backup(struct state_source *s, state_record_fn *fn, void *context);
 

@@ -173,10 +173,9 @@ static void check_counts(struct archive_status *s, bool expects_sets)
 		{ s->conditions[CONDITION_UNREADABLE], NAGIOS_CRITICAL, "unreadable file",
 		  VERIFY_UNREADABLE_HINT },
 		{ s->removed_files, NAGIOS_CRITICAL, "damaged and missing file",
-		  LINE_VERDICT_REMOVED_HINT },
+		  is_copy ? LINE_VERDICT_COPY_HINT : LINE_VERDICT_REMOVED_HINT },
 		/* In a copy, no update will ever record that a file is missing. */
-		{ is_copy ? missing : 0, NAGIOS_CRITICAL, "missing file",
-		  "copy the files again, or run the scrub with --restore PATH and --from DIR" },
+		{ is_copy ? missing : 0, NAGIOS_CRITICAL, "missing file", LINE_VERDICT_COPY_HINT },
 		/* Otherwise, missing files matter once an update has reported them. */
 		{ s->lines->history.missing_files > 0 ? missing : 0, NAGIOS_WARNING, "missing file",
 		  "restore the files; only if they were deleted deliberately, add --delete to "

@@ -51,14 +51,6 @@ static bool load(struct sum_guard *guard, const char *path, const char *director
 	return manifest_edit_peek(&guard->lines, &options, &config);
 }
 
-/* Load a copy of the manifest, whose name is that of the state followed by `suffix`. */
-static bool load_copy(struct sum_guard *guard, const char *suffix, const char *directory)
-{
-	mem_free(guard->copy);
-	guard->copy = sidecars_path(guard->state, suffix);
-	return load(guard, guard->copy, directory);
-}
-
 static uint32_t algs_of(const struct sum_guard *guard, const struct manifest_edit_line *line)
 {
 	return manifest_edit_is_ambiguous(&guard->lines, line)
@@ -72,9 +64,9 @@ struct sum_guard *sum_guard_new(const char *manifest, const char *directory)
 
 	guard->manifest = manifest;
 	guard->state = sidecars_path(manifest, SIDECAR_STATE);
+	guard->copy = sidecars_path(guard->state, SIDECAR_COPY);
 	if (state_source_has_other_data(guard->state) == 0 &&
-	    (load(guard, manifest, directory) || load_copy(guard, SIDECAR_COPY, directory) ||
-	     load_copy(guard, SIDECAR_FAILED, directory))) {
+	    (load(guard, manifest, directory) || load(guard, guard->copy, directory))) {
 		guard->is_maintained =
 			guard->lines.history.updated_s != 0 || guard->lines.is_copied_archive;
 		return guard;
@@ -185,7 +177,7 @@ static void add_uncompared(struct sum_guard *guard, const struct manifest_edit_l
 		return; /* there, sum_guard_end finds every failure whose file has not matched */
 	line = line_verdict_worst(&guard->lines, line);
 	if (line_verdict_is_failure(line->condition) &&
-	    known_failure_examine(line, &subtree_anywhere) == KNOWN_FAILURE_SAME)
+	    known_failure_is_present(line, &subtree_anywhere))
 		failure_sample_add(&guard->damaged, line->name);
 }
 

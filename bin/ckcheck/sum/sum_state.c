@@ -53,7 +53,6 @@ static void remove_copies(const char *manifest)
 	remove_state(manifest, SIDECAR_STATE SIDECAR_PENDING);
 	remove_state(manifest, SIDECAR_RECOVERY "/" RECOVERY_STATE_COPY);
 	remove_copy(manifest, SIDECAR_STATE SIDECAR_COPY);
-	remove_copy(manifest, SIDECAR_STATE SIDECAR_FAILED);
 }
 
 static void add_recorded_roots(struct map *roots, const struct manifest_edit *old)
@@ -125,6 +124,8 @@ enum exit_code sum_state_reset(const struct sum_config *config, struct opt_opera
 	remove_copies(config->output);
 	if (old == NULL)
 		return EXIT_YES;
+	if (!old->is_merge_incomplete) /* otherwise it may hold the only good checksum */
+		remove_copy(config->output, SIDECAR_STATE SIDECAR_FAILED);
 	add_recorded_roots(&roots, old);
 	if (roots.count > 0 || old->history.walks_base != 0 || old->history.redundancy > 0) {
 		if (config->is_recursive)

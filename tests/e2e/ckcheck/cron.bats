@@ -56,15 +56,6 @@ unmount()
 	mkdir "host/$1"
 }
 
-make_copies()
-{
-	doc_block protect-archive '--from /backup' | install_crontab
-	in_srv ckcheck update -q archive.sha256 photos
-	in_srv cp -aH photos archive.sha256 archive.sha256.state ../backup
-	is_quiet 04:00
-	is_quiet 05:00
-}
-
 @test "ckcheck cron: protect-archive records a change, repairs rot and reports a missing disk" {
 	doc_block protect-archive '0 2 * * *' | install_crontab
 	echo old >host/srv/photos/2.jpg
@@ -87,35 +78,17 @@ make_copies()
 	repairs 03:00 host/srv/photos/1.jpg
 }
 
-@test "ckcheck cron: two copies repair each other, and report a file that is lost in both" {
-	make_copies
-	repairs 04:00 host/srv/photos/1.jpg
-	repairs 05:00 host/backup/photos/1.jpg
-	rot host/srv/photos/1.jpg
-	rot host/backup/photos/1.jpg 20
-	for time in 04:00 05:00 04:00; do
-		mails "$time" $'FAILED\tphotos/1.jpg'
-	done
-}
-
-@test "ckcheck cron: two copies report a deleted file and a missing disk" {
-	echo other >host/srv/photos/2.jpg
-	make_copies
-	rm host/backup/photos/1.jpg
-	mails 05:00 photos/1.jpg
-	unmount backup
-	mails 05:00 archive.sha256
-	assert_no_output ls -A host/backup
-}
-
-@test "ckcheck cron: two copies report a backup whose manifest is out of date" {
-	make_copies
-	echo new >host/srv/photos/2.jpg
+@test "ckcheck cron: the job of protect-archive for an rsync backup copies a file, and heals it" {
+	needs_program rsync
+	doc_block protect-archive '--from /backup' | install_job back-up-photos
+	printf '%s\n' "PATH=/usr/local/bin:/usr/bin:/bin:$(dirname "$(type -P rsync)")" \
+		'0 2 * * * back-up-photos' | install_crontab
 	in_srv ckcheck update -q archive.sha256 photos
-	for time in 04:00 05:00 06:00; do run_cron "$time"; done >mail
-	grep archive.sha256 mail
-	in_srv cp -aH photos archive.sha256 archive.sha256.state ../backup
-	for time in 04:00 05:00 06:00; do is_quiet "$time"; done
+	in_srv cp archive.sha256 ../backup
+	is_quiet 02:00
+	repairs 02:00 host/backup/photos/1.jpg
+	unmount backup
+	mails 02:00 archive.sha256
 }
 
 @test "ckcheck cron: restic's line reports a night without its disk, and then saves the files" {

@@ -406,67 +406,6 @@ make_archive()
 	(cd backup && ckcheck scrub -q S)
 }
 
-@test "ckcheck scrub: a backup keeps a failure until the file is replaced or gets a new mtime" {
-	local change ending
-
-	for change in 'sha256sum p/* >S' 'md5sum p/* >S' 'sed -i /6$/d S'; do
-		for ending in 'cp -p good/6 new; mv new p/6' 'echo edited >>p/6'; do
-			echo "$change, $ending"
-			make_archive
-			rm S.state*
-			ckcheck scrub -q S
-			rot p/6
-			run -1 ckcheck scrub -q S
-			eval "$change"
-			for _ in 1 2; do
-				run -1 --separate-stderr ckcheck scrub -q S
-				assert_output_is $'FAILED\tp/6'
-			done
-			eval "$ending"
-			sha256sum p/* >S
-			ckcheck scrub -q S
-			[ ! -e S.state.failed ]
-		done
-	done
-}
-
-@test "ckcheck scrub: a backup keeps a failure that its first scrub has found" {
-	make_archive
-	rm S.state*
-	rot p/6
-	run -1 ckcheck scrub -q S
-	sha256sum p/* >S
-	run -1 --separate-stderr ckcheck scrub -q S
-	assert_output_is $'FAILED\tp/6'
-	echo edited >>p/6
-	sha256sum p/* >S
-	ckcheck scrub -q S
-}
-
-@test "ckcheck scrub: a backup keeps a failure that a partial or killed scrub has found" {
-	compile_preload during_read
-	make_archive
-	rm S.state*
-	ckcheck scrub -q S
-	rot p/6
-	run -1 ckcheck scrub -q --only p/6 S
-	sha256sum p/* >S
-	run -1 --separate-stderr ckcheck scrub -q S
-	assert_output_is $'FAILED\tp/6'
-
-	make_archive
-	rm S.state*
-	ckcheck scrub -q S
-	rot p/6
-	mkdir other
-	cp -a good other/p
-	# shellcheck disable=SC2016 # sh expands it
-	run -137 during_read /other/p/6 'kill -KILL $PPID' ckcheck scrub -q --repair --from other S
-	sha256sum p/* >S
-	run -1 --separate-stderr ckcheck scrub -q S
-	assert_output_is $'FAILED\tp/6'
-}
-
 # make_backup [OPTION...]: like make_archive, but the tree is only scrubbed, and p/6 has failed.
 make_backup()
 {
@@ -475,33 +414,6 @@ make_backup()
 	ckcheck scrub -q "$@" S
 	rot p/6
 	run -1 ckcheck scrub -q "$@" S
-}
-
-@test "ckcheck scrub: a backup keeps the failure of a file that was added after another failure" {
-	local change new=$'p/new\\\nfile'
-
-	for change in 'sha256sum p/*' 'md5sum --tag p/*' 'sha256sum -z p/*' \
-		"sha256sum p/* | sed 's/  / /'" 'sha256sum p/[!6]*'; do
-		echo "$change"
-		make_backup
-		seq 100 >"$new"
-		cp -p "$new" good/new
-		eval "$change" >S
-		run -1 ckcheck scrub -q S
-		rot "$new"
-		run -1 ckcheck scrub -q S
-		sha256sum p/* >S
-		cp -p good/6 p
-		for _ in 1 2; do
-			run -1 --separate-stderr ckcheck scrub -q S
-			assert_output_is $'FAILED\tp/new\\\\\\nfile'
-			sha256sum p/* >S
-		done
-		cp -p good/new "$new"
-		sha256sum p/* >S
-		ckcheck scrub -q S
-		[ ! -e S.state.failed ]
-	done
 }
 
 # list_as FORMAT: print a manifest of the files in p.
@@ -536,32 +448,6 @@ make_backup_as()
 	ckcheck scrub -q S
 	rot p/6
 	run -1 ckcheck scrub -q S
-}
-
-# bats test_tags=slow,ci
-@test "ckcheck scrub: a backup keeps its failures in every format, and across formats" {
-	local pair
-
-	for pair in cksum,cksum 'cksum -z,sha256sum' 'cksum,sha256sum -z' md5sum,cksum \
-		hashdeep,{hashdeep,sha256sum} cksum,hashdeep release,release adler32,release \
-		multipart,sha256sum; do
-		echo "$pair"
-		make_backup_as "${pair%,*}"
-		list_as "${pair#*,}" >S
-		rot p/2
-		for _ in 1 2; do
-			run -1 --separate-stderr ckcheck scrub -q S
-			assert_equal "$(sort <<<"$output" | xargs)" 'FAILED p/2 FAILED p/6'
-			list_as "${pair#*,}" >S
-		done
-		run -2 ckcheck status --exit-code S
-		run -1 --separate-stderr ckcheck check -q S
-		assert_equal "$(sort <<<"$output" | xargs)" 'FAILED p/2 FAILED p/6'
-		cp -p good/[26] p
-		list_as "${pair#*,}" >S
-		ckcheck scrub -q S
-		[ ! -e S.state.failed ]
-	done
 }
 
 # bats test_tags=slow,ci
@@ -625,104 +511,10 @@ make_backup_as()
 	done
 }
 
-@test "ckcheck scrub: a backup keeps a failure on a line that started with a byte order mark" {
-	make_archive
-	rm S.state*
-	sed -i $'1s/^/\xef\xbb\xbf/' S
-	rot p/1
-	run -1 ckcheck scrub -q S
-	echo new >p/0
-	sha256sum p/* >S
-	for _ in 1 2; do
-		run -1 --separate-stderr ckcheck scrub -q S
-		assert_output_is $'FAILED\tp/1'
-	done
-}
-
-@test "ckcheck scrub: a backup keeps a failure if its manifest is replaced during the scrub" {
-	compile_preload during_read
-	make_archive
-	rm S.state*
-	ckcheck scrub -q S
-	rot p/6
-	sha256sum p/* >regenerated
-	run -1 during_read /p/6 'cp regenerated S' ckcheck scrub -q S
-	cmp regenerated S
-	run -1 --separate-stderr ckcheck scrub -q S
-	assert_output_is $'FAILED\tp/6'
-}
-
-@test "ckcheck scrub: a backup keeps a failure if the scrub of a converted manifest is killed" {
-	local step code
-
-	compile_preload die_at
-	for ((step = 1, code = 137; code == 137; step++)); do
-		make_backup
-		sha256sum --tag p/* >S
-		code=0
-		DIE_AT=$step LD_PRELOAD=$PWD/die_at.so ckcheck scrub -q -j 1 S || code=$?
-		run -1 --separate-stderr ckcheck scrub -q S
-		assert_output_is $'FAILED\tp/6'
-	done
-	((code == 1 && step > 5))
-}
-
-@test "ckcheck scrub: the failed lines of a backup have the HMAC and the mode of its manifest" {
-	make_key key
-	make_backup --hmac key
-	chmod 640 S
-	run -1 ckcheck scrub -q S # without the key
-	ckcheck sum --hmac key -o other p/*
-	cp other S
-	for _ in 1 2; do
-		run -1 --separate-stderr ckcheck scrub -q --hmac key S
-		assert_output_is $'FAILED\tp/6'
-	done
-	assert_equal "$(stat -c %a S.state.failed)" 640
-}
-
-@test "ckcheck scrub: a backup keeps a failure while its good line is damaged" {
-	make_backup
-	sha256sum p/* >S
-	cp S.state.failed kept
-	sed -i /6$/s/^./x/ S.state.failed
-	for _ in 1 2; do
-		run -65 ckcheck scrub -q S
-	done
-	cp kept S.state.failed
-	run -1 --separate-stderr ckcheck scrub -q S
-	assert_output_is $'FAILED\tp/6'
-}
-
 # flip_digit FILE: change the checksum of p/6 in FILE to another valid one.
 flip_digit()
 {
 	sed -i '/6$/{s/^0/1/;t;s/^./0/}' "$1"
-}
-
-# bats test_tags=slow,ci
-@test "ckcheck: a backup's FAILED file does not become good when its good line is gone" {
-	local loss copy=S.state.failed
-
-	for loss in "flip_digit $copy" "sed -i s/6$/x/ $copy" "sed -i /6$/d $copy" "rm $copy"; do
-		echo "$loss"
-		make_backup
-		sha256sum p/* >S
-		run -1 ckcheck scrub -q S
-		eval "$loss"
-		for _ in 1 2; do
-			run -1 ckcheck scrub -q S
-			assert_output_has 'lacks the good checksum of 1 FAILED file: p/6'
-		done
-		run -1 ckcheck update S p
-		run -1 ckcheck sum -o S p/*
-		run -2 ckcheck status --exit-code S
-		run -1 --separate-stderr ckcheck check -q S
-		assert_output_is $'FAILED\tp/6'
-		touch p/6
-		ckcheck scrub -q S
-		[ ! -e $copy ]
-	done
 }
 
 @test "ckcheck: an archive's FAILED file does not become good when its good line is gone" {
@@ -737,79 +529,6 @@ flip_digit()
 	cp old S
 	run -1 --separate-stderr ckcheck update -q S p
 	assert_output_is $'FAILED\tp/6'
-}
-
-@test "ckcheck scrub: a backup needs no good line of a FAILED file that has been replaced" {
-	make_backup
-	rm S.state.failed p/6
-	seq 10 >p/6
-	touch -d 2019-01-01 p/6
-	sha256sum p/* >S
-	ckcheck scrub -q S
-}
-
-@test "ckcheck scrub: a backup's FAILED file does not become good under another name" {
-	make_backup
-	mv p/6 p/9
-	sha256sum p/* >S
-	run -1 ckcheck scrub -q S
-	assert_output_has 'lacks the good checksum of 1 FAILED file: p/9'
-	sed s/6$/9/ old >S
-	run -1 --separate-stderr ckcheck scrub -q S
-	assert_output_is $'FAILED\tp/9'
-}
-
-@test "ckcheck scrub: a backup keeps the second failure of a file that was once replaced" {
-	make_backup
-	cp -p good/6 new
-	mv new p/6
-	ckcheck scrub -q S
-	tamper p/6
-	run -1 ckcheck scrub -q S
-	sha256sum p/* >S
-	run -1 --separate-stderr ckcheck scrub -q S
-	assert_output_is $'FAILED\tp/6'
-}
-
-@test "ckcheck scrub: a backup keeps the failure of a listed file that is away for a while" {
-	make_backup
-	sha256sum p/* >S
-	mv p/6 away
-	run -1 ckcheck scrub -q S
-	mv away p/6
-	run -1 --separate-stderr ckcheck scrub -q S
-	assert_output_is $'FAILED\tp/6'
-}
-
-@test "ckcheck scrub: a backup keeps a failure on a disk that renumbers its files" {
-	compile_preload shifted_inodes
-	make_backup
-	(($(stat -c %W p/6) != 0)) || skip 'needs birth times'
-	sha256sum p/* >S
-	LD_PRELOAD=$PWD/shifted_inodes.so run -1 --separate-stderr ckcheck scrub -q S
-	assert_output_is $'FAILED\tp/6'
-}
-
-@test "ckcheck: a backup's failure is not lost with its manifest" {
-	make_backup
-	rm S
-	run -66 ckcheck update S p
-	assert_output_has S.state.failed
-	run -1 ckcheck sum -o S p/*
-	assert_output_has 'the good checksum of 1 damaged file: p/6'
-	cp -p good/6 p
-	ckcheck sum -o S p/*
-	[ ! -e S.state.failed ]
-}
-
-@test "ckcheck update: takes over the failures of a backup, and removes STATE.failed" {
-	make_backup
-	sha256sum p/* >S
-	for _ in 1 2; do
-		run -1 --separate-stderr ckcheck update -q S p
-		assert_output_is $'FAILED\tp/6'
-		[ ! -e S.state.failed ]
-	done
 }
 
 @test "ckcheck: rot in STATE.manifest does not reach an intact manifest" {
@@ -853,21 +572,6 @@ flip_digit()
 	done
 	cp old S.state.manifest
 	run -1 --separate-stderr ckcheck update -q S
-	assert_output_is $'FAILED\tp/6'
-}
-
-@test "ckcheck scrub: a backup keeps a failure while the file cannot be examined" {
-	local plain=()
-
-	((EUID != 0)) || plain=(setpriv --bounding-set=-all --inh-caps=-all)
-	make_backup
-	sha256sum p/* good/1 >S
-	chmod 0 p
-	"${plain[@]}" test ! -e p/6 || { chmod 755 p && skip_denied capabilities; }
-	run "${plain[@]}" ckcheck scrub -q S
-	chmod 755 p
-	assert_status 74
-	run -1 --separate-stderr ckcheck scrub -q S
 	assert_output_is $'FAILED\tp/6'
 }
 
@@ -998,83 +702,6 @@ flip_digit()
 	run -74 strace -f -o /dev/null -e inject=fsync,fdatasync:error=EIO ckcheck scrub -q S
 	assert_output_has 'cannot write'
 	ckcheck scrub -q S
-}
-
-@test "ckcheck scrub: a line that was made from the damage never replaces the good one" {
-	local restore list
-
-	for list in sha256sum md5sum; do
-		for restore in 'cp -p good/6 p' 'cp good/6 p' 'mv p/6 bad; cp -p good/6 p' \
-			'run -1 ckcheck scrub --restore p/6 --from source S'; do
-			echo "$list; $restore"
-			make_backup
-			rm -rf source damaged
-			mkdir source damaged
-			cp -a good source/p
-			cp -a p damaged
-			"$list" p/* >S
-			eval "$restore"
-			for _ in 1 2; do
-				run -1 ckcheck scrub -q S
-				assert_output_has 'S lists another checksum for 1 intact file: p/6'
-			done
-			run -1 ckcheck scrub --restore p/6 --from damaged S
-			cmp good/6 p/6
-			"$list" p/* >S
-			ckcheck scrub -q S
-			ckcheck status S >/dev/null
-			[ ! -e S.state.failed ]
-		done
-	done
-}
-
-@test "ckcheck scrub: a line from the damage does not outlast a file that matches neither line" {
-	local change
-
-	for change in 'echo new >p/6' 'echo new >new; mv new p/6' \
-		'head -c 9 good/6 >p/6; run -1 ckcheck scrub -q S; cp -p good/6 p'; do
-		echo "$change"
-		make_backup
-		{ sha256sum --tag p/* && md5sum --tag p/*; } >S
-		run -1 ckcheck scrub -q S
-		eval "$change"
-		for _ in 1 2; do
-			run -1 --separate-stderr ckcheck scrub -q S
-			assert_output_is $'FAILED\tp/6'
-		done
-		run -2 ckcheck status --exit-code S
-		sha256sum p/* >S
-		ckcheck scrub -q S
-	done
-}
-
-@test "ckcheck scrub: keeps the good line of a restored file that the budget leaves out" {
-	make_backup
-	tamper p/5
-	tamper p/6
-	run -1 ckcheck scrub -q S
-	sha256sum p/* >S
-	cp -p good/[56] .
-	mv 5 6 p
-	run -1 ckcheck scrub -q -b 1K S
-	run -1 ckcheck scrub -q S
-	assert_output_has 'S lists another checksum for 2 intact files'
-	sha256sum p/* >S
-	ckcheck scrub -q S
-}
-
-@test "ckcheck scrub: compares a restored file with SHA-3 lines that do not name their algorithm" {
-	local sha3='openssl dgst -sha3-256 -r' first
-
-	for first in sha256sum "$sha3"; do
-		make_backup_as "$first"
-		list_as "$sha3" >S
-		cp good/6 p
-		run -1 ckcheck scrub -q S
-		assert_output_has 'S lists another checksum for 1 intact file: p/6'
-		list_as "$sha3" >S
-		ckcheck scrub -q S
-	done
 }
 
 @test "ckcheck scrub: an archive that has lost its state passes after a conversion" {

@@ -1,6 +1,6 @@
-# Random histories of an archive, checked against archive_model.c, history_model.py,
-# nightly_model.py, rename_model.py and restic_model.py in tests/lib/models. For a longer search,
-# set SEED (the first seed), MODEL_SEEDS (how many) and MODEL_NIGHTS.
+# Random histories of an archive, checked against archive_model.c, backup_model.py,
+# history_model.py, nightly_model.py, rename_model.py and restic_model.py in tests/lib/models. For a
+# longer search, set SEED (the first seed), MODEL_SEEDS (how many) and MODEL_NIGHTS.
 # bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
@@ -45,6 +45,12 @@ run_rename_model()
 @test "ckcheck: no verb gives a wrong verdict in a sample of all short histories" {
 	run_on_tmpfs "$HOLDFAST_SOURCE/tests/lib/models/history_model.py" 2 "${SEED:-1}" \
 		"${MODEL_SEEDS:-120}"
+}
+
+@test "ckcheck scrub: a backup by rsync, cp or tar passes exactly if it matches its manifest" {
+	needs_program rsync
+	run_on_tmpfs PYTHONDONTWRITEBYTECODE=1 "$HOLDFAST_SOURCE/tests/lib/models/backup_model.py" \
+		"${SEED:-1}" "${MODEL_SEEDS:-18}"
 }
 
 @test "ckcheck update: no renames and links around a FAILED file lose a checksum" {

@@ -7,14 +7,13 @@ load ../../lib/console
 load ../../lib/rot
 load restic
 
-# job protect|heal|restic HOUR: run a cron line, with /srv and /backup below the working directory.
+# job protect|restic HOUR: run a cron line, with /srv and /backup below the working directory.
 job()
 {
 	local line
 
 	case $1 in
 	protect) line=$(doc_block protect-archive '0 2 * * *') ;;
-	heal) line=$(doc_block protect-archive '--from /backup') ;;
 	restic) line=$(example_block back-up-with-restic.sh '* * *') ;;
 	esac
 	# shellcheck disable=SC2016 # the inner shell expands $top
@@ -81,8 +80,6 @@ good_night()
 @test "ckcheck nightly: every job fails if its disk is not mounted" {
 	mkdir -p {srv,backup}/photos
 	echo stray >srv/photos/stray
-	run -66 job heal 4
-	run -66 job heal 5
 	run -66 job protect 2
 	run -66 job protect 4
 	run ! job restic 2
@@ -139,7 +136,7 @@ good_night()
 	make_photos
 	mkdir home
 	ln -s "$PWD/srv/photos" home
-	touch home/archive.sha256{,.state}
+	touch home/archive.sha256
 	console_command protect-archive 'cp -a' | env -C home sh -e
 	rm -r srv
 	cmp good backup/photos/b/1

@@ -409,31 +409,32 @@ open_configuration()
 	[ ! -e SUMS.state.failed ]
 }
 
-@test "formats: the failed line of a backup, in a section for another format" {
+@test "formats: a backup's failed line that its manifest has lost stops it, until it is removed" {
 	unpack_sample rc.12 ckcheck-sections
-	# Unpacking has replaced the file, so its failure lasts only while it cannot be examined.
-	mv tree away
-	ln -s tree tree
+	sha256sum SUMS* >before
 	run -1 ckcheck scrub -q SUMS
-	grep -q '^SHA256 (tree/1) = 2c8b08da' SUMS.state.failed
-	rm tree
-	mv away tree
-	# A copy that could not be parsed would give status 65.
+	assert_output_has 'SUMS.state.failed may hold the only good checksum'
+	run -1 ckcheck sum -o SUMS tree/*
+	run -2 ckcheck status --exit-code SUMS
+	sha256sum --quiet -c before
+	run -1 --separate-stderr ckcheck check -q SUMS.state.failed
+	assert_output_is $'FAILED\ttree/1'
+	rm SUMS.state.failed
 	ckcheck scrub -q SUMS
-	[ ! -e SUMS.state.failed ]
 }
 
-@test "formats: the line in a section for another format keeps its file FAILED" {
-	unpack_sample rc.12 ckcheck-sections
-	# The sample's state describes the file before it was unpacked, so record the failure anew.
-	mkdir sample
-	mv SUMS* sample
-	tail -n 1 sample/SUMS.state.failed >SUMS
-	run -1 ckcheck scrub -q SUMS
-	cp sample/SUMS sample/SUMS.state.failed .
-	run -1 --separate-stderr ckcheck scrub -q SUMS
-	assert_output_is $'FAILED\ttree/1'
-	cmp sample/SUMS.state.failed SUMS.state.failed
+@test "formats: a backup's failed line outlasts the loss of its manifest or its state" {
+	for change in 'sha256sum tree/* >SUMS' 'sha256sum tree/* >SUMS; rm SUMS.state' \
+		'rm SUMS; ckcheck sum -o SUMS tree/*'; do
+		unpack_sample rc.12 ckcheck-backup
+		eval "$change"
+		for verb in scrub update scrub; do
+			run -1 ckcheck $verb -q SUMS
+			assert_output_has "ckcheck diff $PWD/SUMS.state.failed SUMS"
+		done
+		run -1 --separate-stderr ckcheck diff SUMS.state.failed SUMS
+		assert_output_is $'CHANGED\ttree/1'
+	done
 }
 
 @test "formats: a test opens every sample" {

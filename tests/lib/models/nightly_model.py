@@ -67,6 +67,7 @@ import mmap
 import os
 import pathlib
 import random
+import re
 import shutil
 import struct
 import subprocess
@@ -210,6 +211,7 @@ class Copy:
         self.files = {}
         self.links = {}  # the targets of the symbolic links, at the last survey
         self.is_state_damaged = False
+        self.has_failed = False  # the last run has reported a problem
 
     def survey(self):
         """Return the stamps of the regular files, and refresh `links`."""
@@ -585,7 +587,11 @@ class History:
             self.was_killed = True
             return None, result.stdout
         require(result.returncode in (0, 1), "unexpected exit status")
-        require(may_complain or (result.returncode, result.stdout) == (0, ""), "a false alarm")
+        alarms = result.stdout
+        if copy is self.backup and copy.has_failed:  # the failed lines may have left the manifest
+            alarms = re.sub(r"ckcheck: warning: \S+ forgetting .*\nhint: .*\n", "", alarms)
+        copy.has_failed = result.returncode != 0
+        require(may_complain or (result.returncode, alarms) == (0, ""), "a false alarm")
         return result.returncode, result.stdout
 
     def update(self, *options, may_die=False):
