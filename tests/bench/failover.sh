@@ -1,5 +1,5 @@
-# Benchmarks of the failover of paxosd and etcd, with an empty store and with many leases. Sourced by
-# dev/bench/bench. FAILOVER_LEASES overrides the number of leases.
+# Benchmarks of the failover of paxosd and etcd, with an empty store and with many leases. Sourced
+# by dev/bench/bench. FAILOVER_LEASES overrides the number of leases.
 # shellcheck shell=sh disable=SC2154,SC2034
 
 limit_rounds 1

@@ -104,7 +104,7 @@ static void mark_uptime(struct journal *j, bool has_restarted)
 		       (has_restarted || uptime_is_overdue(j->running_ms, now_ms));
 	struct uptime_gap gap = { .from_ms = has_gap ? j->running_ms : now_ms, .to_ms = now_ms };
 
-	/* What the monitor has seen since its last mark, such as a failure, is no part of the gap. */
+	/* What the monitor has seen since its last mark, such as a failure, precedes the gap. */
 	if (gap.from_ms < j->active_ms && j->active_ms < now_ms)
 		gap.from_ms = j->active_ms;
 	if (has_restarted)

@@ -27,8 +27,8 @@ function localize(root) {
 }
 
 /*
- * Return the node that is to show fresh: the one with its ID, wherever that is now, or else the next
- * sibling of its kind that has no ID, or else a new one.
+ * Return the node that is to show fresh: the one with its ID, wherever that is now, or else the
+ * next sibling of its kind that has no ID, or else a new one.
  */
 function counterpart(fresh, byId, siblings) {
 	if (fresh.id) return byId.get(fresh.id) ?? fresh.cloneNode();

@@ -82,9 +82,9 @@ struct alert_summary {
 	/* Unix time. ended_ms is 0 while it is open, and omits a delay by flap suppression. */
 	uint64_t started_ms, ended_ms;
 	/*
-	 * A warning (an incident that is not of the kind ALERT_DOWN) stays open while its subject is
-	 * down, so that receivers hear of no recovery then. superseded_ms is the start of the outage
-	 * that the warning has not outlasted, or 0. outages_ms is the length of those that it has.
+	 * A warning (any kind but ALERT_DOWN) stays open while its subject is down, so that no
+	 * receiver hears of a recovery then. superseded_ms is the start of the outage that the
+	 * warning has not outlasted, or 0. outages_ms is the length of those that it has.
 	 */
 	uint64_t superseded_ms, outages_ms;
 	bool is_retired; /* it ended because the subject is no longer monitored */

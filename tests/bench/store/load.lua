@@ -49,7 +49,8 @@ init = function(args)
 			requests[i] = wrk.format("POST", "/v3/kv/put", headers,
 				'{"key":"' .. key .. '","value":"' .. text .. '"}')
 		elseif kind == "grant" then
-			requests[i] = wrk.format("POST", "/v3/lease/grant", headers, '{"TTL":86400}')
+			requests[i] = wrk.format("POST", "/v3/lease/grant", headers,
+				'{"TTL":86400}')
 		elseif kind == "get" then
 			requests[i] = wrk.format("POST", "/v3/kv/range", headers, '{"key":"' .. key .. '"}')
 		else

@@ -19,7 +19,7 @@ incident()
 	local began
 
 	degrade_then_fail '[receiver log]' 'type = command' 'group-wait = 0s' \
-		"command = jq -c '.status as \$s | .incidents[] | [\$s, .state, .ended]' >>$PWD/sent"
+		"command = jq -c '[.status] + (.incidents[] | [.state, .ended])' >>$PWD/sent"
 	began=$(incident down started)
 	assert_equal "$(incident degraded ended)" "$began"
 	grep -q 'name>Probe web was degraded for .*went down <time>' page.html
@@ -57,8 +57,9 @@ incident()
 	hbmon run -n backup --to "$monitor" --spool . -- true
 	for _ in crashed stopped; do
 		shows job=backup id=runs
-		assert_equal "$(sed -n '/id=runs/,$p' page.html | grep -o '<pre>.*\|output was lost' |
-			paste -sd ,)" '<pre>three,output was lost,<pre>one'
+		assert_equal "$(sed -n '/id=runs/,$p' page.html |
+			grep -o '<pre>.*\|output was lost' | paste -sd ,)" \
+			'<pre>three,output was lost,<pre>one'
 		assert_equal "$(grep -c 'it succeeded' page.html)" 4
 		kill "$watcher"
 		wait "$watcher"

@@ -1,6 +1,6 @@
 /*
- * Tests for the lease timers of replicas: an election or a loaded snapshot gives each lease its full
- * TTL again, and no turn of the event loop visits all leases.
+ * Tests for the lease timers of replicas: an election or a loaded snapshot gives each lease its
+ * full TTL again, and no turn of the event loop visits all leases.
  *
  * The linker routes the steps through trees and the changes of timers to the counters below.
  */
@@ -27,6 +27,7 @@ static uint64_t most_work; /* in one turn of the loop */
 static uint32_t pending;
 static uint64_t alarm_ms;
 
+/* NOLINTBEGIN(bugprone-reserved-identifier): the linker chooses these names. */
 struct tree_node *__real_tree_next(const struct tree_node *node);
 void __real_timer_heap_set(struct timer_heap *all, struct deadline *d, uint64_t at);
 
@@ -41,6 +42,7 @@ void __wrap_timer_heap_set(struct timer_heap *all, struct deadline *d, uint64_t 
 	work++;
 	__real_timer_heap_set(all, d, at);
 }
+/* NOLINTEND(bugprone-reserved-identifier) */
 
 static void start_counting(void)
 {
