@@ -29,7 +29,7 @@ enum item_delivery : uint8_t {
 	DELIVERY_PENDING,
 	DELIVERY_OVER,
 	DELIVERY_ONLY_COPY, /* this call has printed all of it, but the store lacks a part */
-	DELIVERY_FAILED, /* this call has run the item, but could not write its output */
+	DELIVERY_FAILED, /* this call could not write it */
 	DELIVERY_BLOCKED, /* another file has the name that the item needs in --output-dir */
 	DELIVERY_LOST /* another call has run the item, and the store lacks a part */
 };

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/mem.h"
 #include "base/shell_quote.h"
 #include "os/fd.h"
 #include "os/log.h"
@@ -25,9 +26,10 @@ struct replay {
 	const struct once_call *common; /* its key is the prefix */
 	struct batch_output *output;
 	struct buf pending; /* for standard output */
+	struct batch_item **pending_items; /* those that have added to it */
+	size_t pending_count;
 	int error; /* of the first write that has failed, or 0 */
-	const char
-		*failed_path; /* with --output-dir: the file of that write, or else the directory */
+	const char *failed_name; /* the file of that write, or else the prefix */
 };
 
 enum batch_sink replay_sink_of_stdout(void)
@@ -93,14 +95,21 @@ static void write_pending(struct replay *r)
 {
 	if (r->error == 0)
 		r->error = fd_write(STDOUT_FILENO, buf_span(&r->pending));
+	for (size_t i = 0; i < r->pending_count && r->error != 0 && r->error != -EPIPE; i++)
+		if (!r->pending_items[i]->is_cut)
+			r->pending_items[i]->delivery = DELIVERY_FAILED;
+	r->pending_count = 0;
 	buf_reset(&r->pending);
 }
 
-static void print(struct replay *r, const struct batch_item *item, struct span stored)
+static void print(struct replay *r, struct batch_item *item, struct span stored)
 {
 	struct line_label label;
 
-	if (r->output->has_labels && stored.len > 0) {
+	if (stored.len == 0)
+		return;
+	r->pending_items[r->pending_count++] = item;
+	if (r->output->has_labels) {
 		label_init(&label, item->text);
 		label_add(&label, stored, &r->pending);
 		label_end(&label, &r->pending);
@@ -112,7 +121,17 @@ static void print(struct replay *r, const struct batch_item *item, struct span s
 		write_pending(r);
 }
 
-static int restore_file(struct replay *r, const struct batch_item *item, struct span stored)
+static void note_file_error(struct replay *r, struct batch_item *item, int error)
+{
+	item->delivery = DELIVERY_FAILED;
+	if (r->error != 0)
+		return;
+	r->error = error;
+	r->failed_name = output_dir_path(&r->output->directory, item->text,
+					 &r->survey->template->call->run.texts);
+}
+
+static void restore_file(struct replay *r, struct batch_item *item, struct span stored)
 {
 	struct file_replace file;
 	int error = output_dir_create(&r->output->directory, item->text, &file);
@@ -123,11 +142,9 @@ static int restore_file(struct replay *r, const struct batch_item *item, struct 
 		error = output_dir_name(&r->output->directory, &file, /* is_done */ true);
 	file_replace_release(&file);
 	if (error == -EEXIST && output_dir_has(&r->output->directory, item->text) > 0)
-		return 0; /* another call has restored it meanwhile */
+		return; /* another call has restored it meanwhile */
 	if (error < 0)
-		r->failed_path = output_dir_path(&r->output->directory, item->text,
-						 &r->survey->template->call->run.texts);
-	return error;
+		note_file_error(r, item, error);
 }
 
 static void deliver(struct replay *r, struct batch_item *item, struct span stored)
@@ -143,7 +160,7 @@ static void deliver(struct replay *r, struct batch_item *item, struct span store
 	if (item->is_cut && sink != SINK_EMPTIED_LOG)
 		return; /* a reader could take the part for the whole */
 	if (sink == SINK_DIRECTORY)
-		r->error = restore_file(r, item, stored);
+		restore_file(r, item, stored);
 	else
 		print(r, item, stored);
 }
@@ -155,10 +172,13 @@ static bool is_pending(const struct batch_item *item)
 	return item->state == ITEM_DONE && item->delivery == DELIVERY_PENDING;
 }
 
-/* After a reader has left, the rest is discarded. One output that is left out settles that. */
+/*
+ * After a reader has left, the rest is discarded. One output that is left out settles that. After
+ * any other failure, the rest is still read, to find every item whose output is missing.
+ */
 static bool wants_more(const struct replay *r)
 {
-	return r->error == 0 && !r->output->has_left_out;
+	return r->error != -EPIPE && !r->output->has_left_out;
 }
 
 /* An output with another revision may be that of a later attempt, and is left to read_one. */
@@ -194,7 +214,7 @@ static size_t count_pending(struct replay *r)
 	const struct item_list *list = r->survey->list;
 	size_t count = 0;
 
-	for (size_t i = 0; i < list->count && r->error == 0; i++) {
+	for (size_t i = 0; i < list->count; i++) {
 		struct batch_item *item = &list->items[i];
 		int has_file = 0;
 
@@ -205,7 +225,7 @@ static size_t count_pending(struct replay *r)
 			output_dir_unmark(&r->output->directory, item->text);
 		}
 		if (has_file < 0)
-			r->error = has_file;
+			note_file_error(r, item, has_file);
 		else if (has_file > 0)
 			item->delivery = DELIVERY_OVER;
 		else
@@ -227,7 +247,7 @@ enum exit_code replay_items(const struct batch_survey *s, struct batch_output *o
 	struct replay r = { .survey = s,
 			    .common = s->template->call,
 			    .output = output,
-			    .failed_path = output->directory.path,
+			    .failed_name = s->template->call->run.key,
 			    .pending = BUF_INIT(SIZE_MAX / 2) };
 	const struct once_run *run = &r.common->run;
 	enum exit_code code = EXIT_YES;
@@ -236,6 +256,7 @@ enum exit_code replay_items(const struct batch_survey *s, struct batch_output *o
 		return EXIT_YES; /* only the summary would need to know what is left out */
 	if (output->sink == SINK_DIRECTORY && has_foreign_file(s, &output->directory))
 		return EXIT_IO;
+	r.pending_items = mem_zalloc(s->list->count, sizeof(r.pending_items[0]));
 	/* If the listing fails, as after a compaction, the single reads go on or report why. */
 	if (count_pending(&r) > SURVEY_SINGLE_READS_MAX && wants_more(&r))
 		(void)request_record_list_part(run->store, ONCE_RUN_KIND REQUEST_PART_OUTPUT,
@@ -245,10 +266,10 @@ enum exit_code replay_items(const struct batch_survey *s, struct batch_output *o
 			code = read_one(&r, &s->list->items[i]);
 	write_pending(&r);
 	buf_release(&r.pending);
+	mem_free(r.pending_items);
 	if (r.error == -EPIPE)
 		note_cut_items(s->list);
 	if (r.error == 0 || r.error == -EPIPE) /* as after head(1) */
 		return code;
-	return command_report_errno(output->sink == SINK_DIRECTORY ? r.failed_path : run->key,
-				    "cannot write output", r.error);
+	return command_report_errno(r.failed_name, "cannot write output", r.error);
 }

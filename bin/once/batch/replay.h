@@ -34,7 +34,8 @@ enum batch_sink replay_sink_of_stdout(void);
 /*
  * Deliver the stored output of each done item whose delivery is DELIVERY_PENDING, as far as the
  * sink takes it. This blocks, so no item may be running. Log any failure, and return the exit
- * status. Output that is not stored whole is no failure here; its item gets DELIVERY_LOST.
+ * status. An item whose output cannot be written gets DELIVERY_FAILED. Output that is not stored
+ * whole is no failure here; its item gets DELIVERY_LOST.
  *
  * Fail if an item that has not succeeded had a file. That may be an input, or another batch's
  * result.

@@ -332,12 +332,12 @@ void each_report_end(const struct once_batch *b, enum exit_code code)
 	const struct batch_item *unwritten = first_with_delivery(b, DELIVERY_FAILED);
 	const struct batch_item *unnamed = items_find_unnamed(b->survey.template, b->survey.list);
 
+	report_missing_output(b);
 	if (b->stop == BATCH_REFUSED)
 		return;
 	if (b->stop == BATCH_TOO_MANY_FAILURES && b->survey.list->state_counts[ITEM_NEW] > 0)
 		log_error("%s: stopped after %zu %s", name_of(b), (size_t)b->failures_max,
 			  b->failures_max == 1 ? "failure" : "failures in a row");
-	report_missing_output(b);
 	report_cut_output(b);
 	if (code != EXIT_YES || !b->survey.template->call->is_quiet)
 		report_summary(b);

@@ -106,6 +106,26 @@ without_reader()
 	grep 'is missing' <<<"$output" | cmp - expected
 }
 
+# missing_items: print the items of the batch whose output the last run has called missing.
+missing_items()
+{
+	sed -n 's|^once: b/\(.*\): done, but its output is missing$|\1|p' <<<"$output"
+}
+
+@test "missing output: a replay that cannot be written names every item that has any" {
+	local batch=(b -c 'if (($1 % 20 == 0)); then seq 20000; elif (($1 > 1)); then echo "$1"; fi')
+
+	seq 50 >items
+	once each "${batch[@]}" <items >/dev/null
+	run -74 sh -c '"$@" >/dev/full' sh once each "${batch[@]}" <items
+	assert_equal "$(missing_items)" "$(seq 2 50)"
+	mkdir -p out/3 out/45
+	run -74 once each --output-dir out "${batch[@]}" <items
+	assert_output_has 'out/3: cannot write output'
+	assert_equal "$(missing_items)" $'3\n45'
+	assert_file_is out/50 50
+}
+
 @test "background process: one that still holds the output leaves its item done, with status 0" {
 	touch service.hold
 	assert_equal "$(once each b -c 'act "$1" & echo started' <<<service 2>errors 3>&-)" started
