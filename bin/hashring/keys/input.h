@@ -14,7 +14,6 @@
 /* The options that select the record terminator. */
 struct record_choice {
 	int is_zero; /* records end with NUL, and are not decoded as text */
-	int is_crlf; /* has no effect, because lines always lose their carriage return */
 	char needed_separator; /* if not 0, a blank record without this byte is skipped */
 	char csv_separator; /* if not 0, a line end inside a quoted field does not end a record */
 };

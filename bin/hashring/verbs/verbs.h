@@ -52,8 +52,7 @@ struct replica_choice {
 #define RECORD_OPTIONS(config) \
 	OPT_FLAG("zero", '0', config, records.is_zero, \
 		 "use NUL instead of newline to terminate input and output records"), \
-		OPT_FLAG("null", 'z', config, records.is_zero, "as --zero", .is_hidden = true), \
-		OPT_FLAG("crlf", 0, config, records.is_crlf, "has no effect", .is_hidden = true)
+		OPT_FLAG("null", 'z', config, records.is_zero, "as --zero", .is_hidden = true)
 
 /*
  * The options --replicas and --spread. struct config must have a struct replica_choice member named

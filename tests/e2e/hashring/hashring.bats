@@ -315,7 +315,7 @@ hashring: modulo would move 75.00 %" ]
 	for file in crlf marked wide; do
 		hashring map -N a,b,c "$file" 2>&1 | cmp - wanted
 	done
-	hashring map --crlf -N a,b,c crlf | cmp - wanted
+	run -64 hashring map --crlf -N a,b,c crlf
 	tr '\n' '\0' <marked | hashring map -0 -N a,b,c | tr '\0' '\n' >exact
 	cut -f 1 exact | cmp - marked
 	run -1 cmp <(cut -f 2 exact) <(cut -f 2 wanted)
