@@ -27,9 +27,10 @@ struct opt_refusal {
 	bool is_unknown_option;
 };
 
-/* Like opt_parse, but also identify the mistake, for cli/opt_advice. */
-enum exit_code opt_parse_line(const struct opt_verb *verb, int argc, char **argv,
-			      struct opt_operands *operands_out, struct opt_refusal *refusal);
+/* Like opt_parse, but also identify the mistake, for cli/opt_advice. tool may be NULL. */
+enum exit_code opt_parse_line(const struct opt_tool *tool, const struct opt_verb *verb, int argc,
+			      char **argv, struct opt_operands *operands_out,
+			      struct opt_refusal *refusal);
 
 struct opt_outline {
 	const char *first_operand; /* before "--"; NULL if there is none */

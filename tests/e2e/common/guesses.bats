@@ -116,6 +116,7 @@ refused()
 		$1 == "option" { known[tool " " $2 " --" $3]; known[tool " " $2 " -" $4] }
 		$1 == "advice" && NR > FNR {
 			verb = tool " " $2
+			sub(/-c \047.*\047/, "-c", $4) # shell text
 			count = split($4, words, /[ ,;]+/)
 			for (i = 1; i <= count; i++) {
 				if (words[i] in tools && words[i + 1] ~ /^[a-z]/)
