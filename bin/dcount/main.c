@@ -27,6 +27,7 @@ static const struct opt_tool tool = {
 	.verbs = verbs,
 	.lazy_verbs = "*",
 	.groups = groups,
+	.needs_store = true,
 	.examples = "dcount incr visits\n"
 		    "dcount next --id order-17 invoice\n"
 		    "dcount limit --per 1m mail 2 && ./send-mail\n",

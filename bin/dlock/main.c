@@ -27,6 +27,7 @@ static const struct opt_tool tool = {
 	.lazy_verbs = "*",
 	.shows_default_options = true,
 	.groups = groups,
+	.needs_store = true,
 	.examples = "dlock deploy -- ./deploy.sh\n"
 		    "dlock --no-wait report -- ./report.sh\n"
 		    "dlock db --also files -- ./backup.sh\n"

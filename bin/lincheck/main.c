@@ -42,6 +42,7 @@ static const struct opt_verb check_verb = {
 	.options = options,
 	.config = &config,
 	.run = check_run,
+	.example = "lincheck --svg window.svg history.tsv\n",
 };
 
 static const struct opt_verb *const verbs[] = { &check_verb, NULL };
@@ -52,8 +53,6 @@ static const struct opt_tool tool = {
 	.verbs = verbs,
 	.default_verb = "check",
 	.shows_default_options = true,
-	.examples = "lincheck history.tsv\n"
-		    "lincheck --model cas --svg window.svg history.edn\n",
 };
 
 int main(int argc, char **argv)

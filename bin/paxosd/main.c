@@ -22,6 +22,8 @@ static const struct opt_verb run_verb = {
 	.groups = run_option_groups,
 	.config = &config,
 	.run = start,
+	.example = "# To try a cluster of three members on this host, write: paxosd --dev 3\n"
+		   "paxosd --new -d data\n",
 };
 
 static enum exit_code start(const void *given, struct opt_operands operands, struct out *out)
@@ -37,9 +39,6 @@ static const struct opt_tool tool = {
 	.summary = "Run a replicated key-value store that serves the etcd v3 API.",
 	.verbs = verbs,
 	.default_verb = "run",
-	.examples = "paxosd --dev 3\n"
-		    "paxosd --new -d /var/lib/paxosd\n"
-		    "paxosd --new -n a -k paxosd.key -c a=db1:2380,b=db2:2380,c=db3:2380\n",
 };
 
 int main(int argc, char **argv)

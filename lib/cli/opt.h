@@ -268,6 +268,8 @@ struct opt_verb {
 	const struct opt_group *groups; /* NULL: all options are listed under one heading */
 	void *config; /* filled by the parser; its initial contents are the defaults */
 	opt_run *run;
+	/* Lines for the verb's help, each ending in a newline. common/examples.bats runs them. */
+	const char *example;
 };
 
 struct opt_tool {
@@ -285,6 +287,7 @@ struct opt_tool {
 	 * by spaces, or "*" for all. That use must precede the first change that the verb makes.
 	 */
 	const char *lazy_verbs;
+	bool needs_store; /* there is no default store, so the examples in help first name one */
 	bool shows_default_options; /* --help lists the options of the default verb */
 	const struct opt_group *groups; /* NULL: all verbs are listed under one heading */
 	const char *examples; /* lines for the end of --help, each ending in a newline; or NULL */

@@ -52,4 +52,5 @@ const struct opt_verb audit_verb = {
 	.groups = option_groups,
 	.config = &audit_config,
 	.run = audit_run,
+	.example = "ckcheck audit archive.sums photos\n",
 };

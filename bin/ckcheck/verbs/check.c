@@ -444,4 +444,5 @@ const struct opt_verb check_verb = {
 	.groups = option_groups,
 	.config = &check_config,
 	.run = check_run,
+	.example = "ckcheck check -q SUMS\n",
 };

@@ -120,4 +120,5 @@ const struct opt_verb diff_verb = {
 	.options = diff_options,
 	.config = &diff_config,
 	.run = diff_run,
+	.example = "ckcheck diff photos copy/photos\n",
 };

@@ -68,4 +68,5 @@ const struct opt_verb fetch_verb = {
 	.groups = option_groups,
 	.config = &fetch_config,
 	.run = run,
+	.example = "ckcheck fetch -C copy SUMS .    # the source may also be a URL\n",
 };

@@ -41,4 +41,5 @@ const struct opt_verb parity_verb = {
 	.options = parity_options,
 	.config = &parity_config,
 	.run = parity_run,
+	.example = "ckcheck parity -o disk3/parity disk1/image disk2/image\n",
 };

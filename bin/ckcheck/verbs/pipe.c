@@ -49,4 +49,5 @@ const struct opt_verb pipe_verb = {
 	.options = pipe_options,
 	.config = &pipe_config,
 	.run = pipe_run,
+	.example = "ckcheck pipe \"$SHA256\" <logs.tar.gz | tar -tz\n",
 };

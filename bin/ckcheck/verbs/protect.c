@@ -45,4 +45,5 @@ const struct opt_verb protect_verb = {
 	.options = protect_options,
 	.config = &protect_config,
 	.run = protect_run,
+	.example = "ckcheck protect --redundancy 10 logs.tar.gz\n",
 };

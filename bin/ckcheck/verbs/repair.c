@@ -43,4 +43,5 @@ const struct opt_verb repair_verb = {
 	.options = repair_options,
 	.config = &repair_config,
 	.run = repair_run,
+	.example = "ckcheck repair logs.tar.gz.par2\n",
 };

@@ -61,4 +61,5 @@ const struct opt_verb scrub_verb = {
 	.groups = option_groups,
 	.config = &scrub_config,
 	.run = run,
+	.example = "ckcheck scrub --repair archive.sums\n",
 };

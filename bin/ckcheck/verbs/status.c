@@ -293,4 +293,5 @@ const struct opt_verb status_verb = {
 	.options = status_options,
 	.config = &status_config,
 	.run = status_run,
+	.example = "ckcheck status --max-age 30d archive.sums\n",
 };

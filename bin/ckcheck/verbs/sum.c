@@ -81,4 +81,5 @@ const struct opt_verb sum_verb = {
 	.groups = option_groups,
 	.config = &sum_config,
 	.run = sum_run,
+	.example = "ckcheck sum -r -o SUMS photos\n",
 };

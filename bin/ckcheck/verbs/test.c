@@ -42,4 +42,5 @@ const struct opt_verb test_verb = {
 	.options = test_options,
 	.config = &test_config,
 	.run = test_run,
+	.example = "ckcheck test logs.tar.gz\n",
 };

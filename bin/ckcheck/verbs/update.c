@@ -68,4 +68,5 @@ const struct opt_verb update_verb = {
 	.groups = option_groups,
 	.config = &update_config,
 	.run = run,
+	.example = "ckcheck update --protect 5 archive.sums photos\n",
 };

@@ -162,7 +162,7 @@ static enum exit_code run_del(const void *given, struct opt_operands operands, s
 	return code;
 }
 
-#define CHANGE_VERB(verb, text, words, least, most, table, function) \
+#define CHANGE_VERB(verb, text, words, least, most, table, function, line) \
 	const struct opt_verb verb##_verb = { .name = #verb, \
 					      .summary = text, \
 					      .operands = words, \
@@ -171,16 +171,20 @@ static enum exit_code run_del(const void *given, struct opt_operands operands, s
 					      .operands_max = most, \
 					      .options = table, \
 					      .config = &verb##_config, \
-					      .run = function }
+					      .run = function, \
+					      .example = line "\n" }
 
-CHANGE_VERB(incr, "Add 1 or N and print the new value.", "NAME [N]", 1, 2, sum_options, run_sum);
+CHANGE_VERB(incr, "Add 1 or N and print the new value.", "NAME [N]", 1, 2, sum_options, run_sum,
+	    "dcount incr visits");
 CHANGE_VERB(decr, "Subtract 1 or N and print the new value.", "NAME [N]", 1, 2, sum_options,
-	    run_sum);
-CHANGE_VERB(set, "Set a counter to a value.", "NAME VALUE", 2, 2, set_options, run_set);
+	    run_sum, "dcount decr visits");
+CHANGE_VERB(set, "Set a counter to a value.", "NAME VALUE", 2, 2, set_options, run_set,
+	    "dcount set visits 10");
 CHANGE_VERB(cas, "Set a counter to NEW if its value is OLD.", "NAME OLD NEW", 3, 3, options,
-	    run_cas);
+	    run_cas, "dcount cas visits 10 20");
 CHANGE_VERB(limit, "Add 1 or N unless the result would exceed MAX.", "NAME MAX [N]", 2, 3,
-	    limit_options, run_limit);
+	    limit_options, run_limit, "dcount limit --per 1h alerts 3 && echo allowed");
 CHANGE_VERB(reset, "Set a counter to 0 and print its previous value.", "NAME", 1, 1, options,
-	    run_reset);
-CHANGE_VERB(del, "Delete a counter and its idempotency keys.", "NAME", 1, 1, options, run_del);
+	    run_reset, "dcount reset visits");
+CHANGE_VERB(del, "Delete a counter and its idempotency keys.", "NAME", 1, 1, options, run_del,
+	    "dcount del visits");

@@ -67,4 +67,5 @@ const struct opt_verb next_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "dcount next --id order-17 invoice\n",
 };

@@ -156,6 +156,7 @@ const struct opt_verb get_verb = {
 	.options = read_options,
 	.config = &get_config,
 	.run = run_get,
+	.example = "dcount get visits\n",
 };
 
 const struct opt_verb list_verb = {
@@ -167,6 +168,7 @@ const struct opt_verb list_verb = {
 	.options = read_options,
 	.config = &list_config,
 	.run = run_list,
+	.example = "dcount list\n",
 };
 
 const struct opt_verb watch_verb = {
@@ -179,4 +181,5 @@ const struct opt_verb watch_verb = {
 	.options = watch_options,
 	.config = &watch_config,
 	.run = run_watch,
+	.example = "dcount watch --until 'ge 3' --wait 1m visits\n",
 };

@@ -184,6 +184,7 @@ const struct opt_verb acquire_verb = {
 	.options = acquire_options,
 	.config = &config,
 	.run = acquire,
+	.example = "token=$(dlock acquire --ttl 10m deploy)\n",
 };
 
 const struct opt_verb renew_verb = {
@@ -196,6 +197,7 @@ const struct opt_verb renew_verb = {
 	.options = plain_options,
 	.config = &config,
 	.run = renew,
+	.example = "dlock renew deploy \"$token\"\n",
 };
 
 const struct opt_verb release_verb = {
@@ -208,4 +210,5 @@ const struct opt_verb release_verb = {
 	.options = plain_options,
 	.config = &config,
 	.run = release,
+	.example = "dlock release deploy \"$token\"\n",
 };

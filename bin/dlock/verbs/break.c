@@ -55,4 +55,5 @@ const struct opt_verb break_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "token=$(dlock acquire stuck) && dlock break --if-token \"$token\" stuck\n",
 };

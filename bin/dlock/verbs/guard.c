@@ -170,4 +170,5 @@ const struct opt_verb guard_verb = {
 	.needs_dashes = true,
 	.options = options,
 	.run = run,
+	.example = "dlock data -c 'dlock guard data.fence \"$DLOCK_TOKEN\" -- touch data'\n",
 };

@@ -157,6 +157,7 @@ const struct opt_verb who_verb = {
 	.options = options,
 	.config = &config,
 	.run = who,
+	.example = "dlock deploy -- dlock who deploy\n",
 };
 
 const struct opt_verb list_verb = {
@@ -168,6 +169,7 @@ const struct opt_verb list_verb = {
 	.options = options,
 	.config = &config,
 	.run = list,
+	.example = "dlock deploy -- dlock list\n",
 };
 
 const struct opt_verb check_verb = {
@@ -180,4 +182,5 @@ const struct opt_verb check_verb = {
 	.options = check_options,
 	.config = &config,
 	.run = check,
+	.example = "dlock deploy -c 'dlock check deploy \"$DLOCK_TOKEN\"'\n",
 };

@@ -357,4 +357,5 @@ const struct opt_verb run_verb = {
 	.groups = option_groups,
 	.config = &config,
 	.run = run,
+	.example = "dlock --wait 10m deploy -- echo one at a time\n",
 };

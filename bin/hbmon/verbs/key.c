@@ -103,4 +103,5 @@ const struct opt_verb key_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "(umask 077; hbmon key -k hbmon.key web >web.key)\n",
 };

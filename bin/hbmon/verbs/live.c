@@ -330,6 +330,7 @@ const struct opt_verb live_verb = {
 	.groups = live_groups,
 	.config = &live_config,
 	.run = run,
+	.example = "hbmon live --probe 'exec:test -d /{}' tmp missing\n",
 };
 
 const struct opt_verb wait_verb = {
@@ -344,4 +345,6 @@ const struct opt_verb wait_verb = {
 	.groups = wait_groups,
 	.config = &wait_config,
 	.run = run_wait,
+	.example = "# A name may also be HOST:PORT, or a URL such as postgres://HOST.\n"
+		   "hbmon wait --wait 2m http://localhost:8080/ -- echo ready\n",
 };

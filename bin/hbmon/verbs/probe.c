@@ -260,4 +260,5 @@ const struct opt_verb probe_verb = {
 	.groups = option_groups,
 	.config = &config,
 	.run = run,
+	.example = "hbmon probe --once http://localhost:8080/\n",
 };

@@ -577,4 +577,5 @@ const struct opt_verb report_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "hbmon report --state state --since 30d\n",
 };

@@ -448,4 +448,6 @@ const struct opt_verb run_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "# For Healthchecks, write --to https://hc-ping.com/UUID, without a name.\n"
+		   "hbmon run --to 127.0.0.1:7788 backup -- ./backup\n",
 };

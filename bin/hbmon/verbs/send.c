@@ -399,4 +399,5 @@ const struct opt_verb send_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "hbmon send --name web 127.0.0.1:7788 -- ./server\n",
 };

@@ -249,6 +249,7 @@ const struct opt_verb set_verb = {
 	.options = options,
 	.config = &config,
 	.run = run_set,
+	.example = "hbmon set worker maintenance=on until=+2h\n",
 };
 
 const struct opt_verb ack_verb = {
@@ -261,6 +262,7 @@ const struct opt_verb ack_verb = {
 	.options = options,
 	.config = &config,
 	.run = run_ack,
+	.example = "hbmon ack worker\n",
 };
 
 const struct opt_verb forget_verb = {
@@ -273,4 +275,5 @@ const struct opt_verb forget_verb = {
 	.options = options,
 	.config = &config,
 	.run = run_forget,
+	.example = "hbmon forget worker\n",
 };

@@ -282,4 +282,5 @@ const struct opt_verb status_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "hbmon status\n",
 };

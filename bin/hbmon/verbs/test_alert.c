@@ -384,4 +384,5 @@ const struct opt_verb test_alert_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "hbmon test-alert --no-monitor --config hbmon.conf\n",
 };

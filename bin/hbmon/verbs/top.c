@@ -286,4 +286,5 @@ const struct opt_verb top_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "hbmon top\n",
 };

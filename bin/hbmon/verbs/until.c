@@ -76,4 +76,5 @@ const struct opt_verb until_verb = {
 	.options = options,
 	.config = &until_config,
 	.run = run,
+	.example = "hbmon until --wait 5m -- test -d /tmp\n",
 };

@@ -269,4 +269,9 @@ const struct opt_verb each_verb = {
 	.config = &config,
 	.run = run_each,
 	.page = "once-each",
+	.example =
+		"# The item replaces {}, or is appended. {.} is the item without its extension,\n"
+		"# {/} its file name, {//} its directory, and {/.} the name without extension.\n"
+		"# Repeat the call to run the items that have not succeeded.\n"
+		"printf '%s\\n' a.png b.png | once each -j 4 photos -- echo {} {.}.jpg\n",
 };

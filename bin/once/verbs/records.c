@@ -553,6 +553,7 @@ const struct opt_verb status_verb = {
 	.options = status_options,
 	.config = &config,
 	.run = run_status,
+	.example = "once status invoice-17\n",
 };
 
 const struct opt_verb show_verb = {
@@ -565,6 +566,7 @@ const struct opt_verb show_verb = {
 	.options = show_options,
 	.config = &config,
 	.run = run_show,
+	.example = "once show release-1 build\n",
 };
 
 const struct opt_verb list_verb = {
@@ -576,6 +578,7 @@ const struct opt_verb list_verb = {
 	.options = list_options,
 	.config = &config,
 	.run = run_list,
+	.example = "once list photos/\n",
 };
 
 const struct opt_verb forget_verb = {
@@ -588,6 +591,7 @@ const struct opt_verb forget_verb = {
 	.options = forget_options,
 	.config = &config,
 	.run = run_forget,
+	.example = "once forget invoice-17\n",
 };
 
 const struct opt_verb gc_verb = {
@@ -599,4 +603,5 @@ const struct opt_verb gc_verb = {
 	.options = gc_options,
 	.config = &config,
 	.run = run_gc,
+	.example = "once gc --older 90d\n",
 };

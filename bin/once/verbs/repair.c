@@ -277,4 +277,5 @@ const struct opt_verb mark_verb = {
 	.config = &config,
 	.run = run_mark,
 	.page = "once-step",
+	.example = "once mark --note 'checked on staging' release-2 approve\n",
 };

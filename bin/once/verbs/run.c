@@ -238,6 +238,7 @@ static const struct opt run_options[] = {
 
 static const struct opt_group run_groups[] = {
 	{ .title = "Command and result", .first = "command" },
+	{ .title = "Messages and credentials", .first = "quiet" },
 	{ .title = "Attempts", .first = "retries" },
 	{ .title = NULL },
 };
@@ -255,4 +256,6 @@ const struct opt_verb run_verb = {
 	.groups = run_groups,
 	.config = &config,
 	.run = run_run,
+	.example = "once invoice-17 -- echo sent          # a second call only replays the output\n"
+		   "once --slot day report -c 'date >report'    # once a day, as from cron\n",
 };

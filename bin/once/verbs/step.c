@@ -100,4 +100,7 @@ const struct opt_verb step_verb = {
 	.config = &config,
 	.run = run_step,
 	.page = "once-step",
+	.example = "# Steps belong to the script of a key. Repeat the call to resume the script.\n"
+		   "once --store local: release-1 -c 'once step build -- echo built\n"
+		   "    once step publish -- echo published'\n",
 };

@@ -277,4 +277,5 @@ const struct opt_verb steps_verb = {
 	.config = &config,
 	.run = run_steps,
 	.page = "once-step",
+	.example = "once steps release-1\n",
 };

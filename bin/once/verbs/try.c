@@ -120,4 +120,5 @@ const struct opt_verb try_verb = {
 	.config = &config,
 	.run = run_try,
 	.page = "once-try",
+	.example = "once try --retries 5 --retry-if-output 'timed out' -- ./download\n",
 };

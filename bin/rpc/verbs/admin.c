@@ -190,7 +190,8 @@ static enum exit_code drain_run(const void *given, struct opt_operands operands,
 	  .operands_max = 1, \
 	  .options = table, \
 	  .config = &config, \
-	  .run = verb##_run }
+	  .run = verb##_run, \
+	  .example = "rpc " #verb " unix:rpc.sock\n" }
 
 const struct opt_verb list_verb = ASK_VERB(list, "List the methods of a server.", record_options);
 const struct opt_verb stat_verb =

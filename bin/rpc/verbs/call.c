@@ -367,4 +367,5 @@ const struct opt_verb call_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "rpc call unix:rpc.sock count <access.log\n",
 };

@@ -388,4 +388,5 @@ const struct opt_verb fleet_verb = {
 	.groups = option_groups,
 	.config = &config,
 	.run = run,
+	.example = "rpc fleet --no-input --batch 10 hosts.txt count\n",
 };

@@ -564,6 +564,7 @@ const struct opt_verb resolve_verb = {
 	.options = cancel_options,
 	.config = &jobs_config,
 	.run = resolve_run,
+	.example = "rpc resolve unix:rpc.sock \"$job\" done\n",
 };
 
 const struct opt_verb jobs_verb = {
@@ -576,6 +577,7 @@ const struct opt_verb jobs_verb = {
 	.options = jobs_options,
 	.config = &jobs_config,
 	.run = jobs_run,
+	.example = "rpc jobs unix:rpc.sock\n",
 };
 
 const struct opt_verb attach_verb = {
@@ -588,6 +590,8 @@ const struct opt_verb attach_verb = {
 	.options = attach_options,
 	.config = &attach_config,
 	.run = attach_run,
+	.example = "job=$(rpc call --detach unix:rpc.sock count <access.log)\n"
+		   "rpc attach unix:rpc.sock \"$job\"\n",
 };
 
 const struct opt_verb rerun_verb = {
@@ -600,6 +604,7 @@ const struct opt_verb rerun_verb = {
 	.options = cancel_options,
 	.config = &attach_config,
 	.run = rerun_run,
+	.example = "rpc rerun unix:rpc.sock \"$job\"\n",
 };
 
 const struct opt_verb cancel_verb = {
@@ -612,4 +617,5 @@ const struct opt_verb cancel_verb = {
 	.options = cancel_options,
 	.config = &jobs_config,
 	.run = cancel_run,
+	.example = "rpc cancel unix:rpc.sock \"$job\"\n",
 };

@@ -717,4 +717,5 @@ const struct opt_verb serve_verb = {
 	.groups = option_groups,
 	.config = &config,
 	.run = run,
+	.example = "rpc serve --listen unix:rpc.sock --state-dir state -m 'count=wc -l'\n",
 };

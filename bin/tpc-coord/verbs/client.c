@@ -418,6 +418,7 @@ const struct opt_verb begin_verb = {
 	.options = begin_options,
 	.config = &config,
 	.run = begin,
+	.example = "echo 'site file:www' | tpc-coord begin --id release-18 -\n",
 };
 
 const struct opt_verb exec_verb = {
@@ -431,6 +432,7 @@ const struct opt_verb exec_verb = {
 	.options = exec_options,
 	.config = &config,
 	.run = exec,
+	.example = "tpc-coord exec release-18 site put index.html new.html\n",
 };
 
 const struct opt_verb commit_verb = {
@@ -444,6 +446,7 @@ const struct opt_verb commit_verb = {
 	.options = end_options,
 	.config = &config,
 	.run = commit,
+	.example = "tpc-coord commit release-18\n",
 };
 
 const struct opt_verb abort_verb = {
@@ -457,4 +460,5 @@ const struct opt_verb abort_verb = {
 	.options = end_options,
 	.config = &config,
 	.run = abort_one,
+	.example = "tpc-coord abort release-19\n",
 };

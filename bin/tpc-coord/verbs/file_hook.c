@@ -190,4 +190,6 @@ const struct opt_verb file_hook_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "printf '%s\\n' 'site remote-file:tpc-coord file-hook www' \\\n"
+		   "    '  put index.html new.html' | tpc-coord run -\n",
 };

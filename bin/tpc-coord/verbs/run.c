@@ -671,4 +671,6 @@ const struct opt_verb run_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "printf '%s\\n' 'site file:www' '  put index.html new.html' >plan\n"
+		   "tpc-coord run --id release-17 plan\n",
 };

@@ -322,4 +322,5 @@ const struct opt_verb serve_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "tpc-coord serve\n",
 };

@@ -1,90 +1,160 @@
-# Runs the recipes in examples/ that have no test elsewhere, and checks that every recipe has a
-# test.
+#!/usr/bin/env bats
+# The example in each verb's --help runs as printed, given the files and servers that it names.
 # bats file_tags=slow,ci
 
-bats_require_minimum_version 1.5.0
 load ../../lib/common
 
-@test "examples: every runbook has a test" {
-	for file in "$HOLDFAST_SOURCE"/examples/*.sh; do
-		grep -rq "^[^#]*\b${file##*/}" "$HOLDFAST_SOURCE"/tests/{e2e,lib,system} ||
-			fail "no test of ${file##*/}" || return 1
-	done
-}
-
-@test "examples: a copy runs no program from a neighboring directory" {
-	mkdir -p copy build/bin
-	printf '#!/bin/sh\n: >planted\n' >build/bin/openssl
-	chmod +x build/bin/openssl
-	cp "$HOLDFAST_SOURCE/examples/make-credentials.sh" copy
-	env -u HOLDFAST_BIN copy/make-credentials.sh db1
-	[ ! -e planted ]
-	run -1 grep '^[^#]*\bPATH=' "$HOLDFAST_SOURCE"/examples/*.sh
-}
-
-# Succeed if no process has its working directory below ./tmp.
-tmp_is_unused()
+setup()
 {
-	assert_equal "$(find /proc/[0-9]*/cwd -maxdepth 0 -lname "$PWD/tmp/*" 2>/dev/null)" ''
+	setup_directory
 }
 
-@test "examples: quickstart.sh keeps two copies through three failures, and resumes a script" {
-	mkdir -p tree/sub tmp
-	for name in {1..15} 'a b' $'new\nline' 'back\slash' $'\377' '-*'; do
-		echo "$name" >"tree/sub/$name"
+# example TOOL VERB: print the commands at the end of the verb's help as one group.
+example()
+{
+	"$1" "$2" --help | sed -n '/^Examples:$/,/^$/s/^  //p' >lines
+	grep -qE "(^|[ (:])$1 " lines || fail "$1 $2 has no example"
+	echo '$ { :'
+	sed -e 's/^/> /' -e '/^> #/d' lines
+}
+
+# try_examples TOOL: read a script in which a line "@VERB..." stands for the examples of these verbs,
+# and "&VERB" starts one in the background. Run it like a guide, in a network of its own.
+try_examples()
+{
+	local line verb
+	tee script | {
+		echo '```console'
+		while read -r line; do
+			case $line in
+			@*) for verb in ${line#@}; do example "$1" "$verb" && printf '> }\n...\n'; done ;;
+			\&*) example "$1" "${line#&}" && echo '> } >>background.log 2>&1 &' ;;
+			*) printf '$ %s\n...\n' "$line" ;;
+			esac
+		done
+		echo '```'
+	} >page.md
+	for verb in $("$1" --dump-options | grep ^verb | cut -f 2); do
+		grep -qE "^[@&](.* )?$verb( |\$)" script || fail "the example of $verb is not tried"
 	done
-	# A minimal Debian lacks the programs of procps, so record any use of them.
-	mkdir procps
-	for name in kill pgrep ps; do
-		printf '#!/bin/sh\necho %s >>"%s"; exec %s "$@"\n' \
-			"$name" "$PWD/used" "$(type -P "$name" || echo false)" >"procps/$name"
-	done
-	chmod +x procps/*
-	PATH=$PWD/procps:$PATH TMPDIR=$PWD/tmp run -0 "$HOLDFAST_SOURCE/examples/quickstart.sh" tree
-	[ ! -e used ] || fail "it needs: $(cat used)"
-	assert_output_has 'ckcheck fetch -q --repair'
-	assert_output_has 'node1 is down; its process is at fault'
-	assert_output_has 'the list of nodes is now: node2 node3 node4'
-	assert_output_has 'AT RISK: only one copy of 1 of the 20 files'
-	assert_output_has 'REPAIRED'
-	assert_output_has '40 copies of 20 files are OK'
-	assert_output_has 'migrate build build deploy'
-	assert_no_output ls tmp
-	wait_until 60 tmp_is_unused
+	run "$HOLDFAST_SOURCE/dev/test/run-guide" --timeout 280 page.md
+	[ "$status" -ne 75 ] || skip_denied 'a network namespace'
+	assert_status 0
 }
 
-@test "examples: quickstart.sh fails if the recovery only claims to succeed" {
-	mkdir tree
-	echo text >tree/file
-	cp "$HOLDFAST_SOURCE/examples/quickstart.sh" .
-	echo 'exit 0' >heal.sh
-	run -1 ./quickstart.sh tree
-	assert_output_has 'a file lacks its second copy'
+@test "examples: ckcheck" {
+	try_examples ckcheck <<-'END'
+		mkdir photos copy disk1 disk2 disk3; seq 9999 | tee photos/a disk1/image >disk2/image
+		tar -czf logs.tar.gz photos; SHA256=$(sha256sum <logs.tar.gz | cut -c 1-64)
+		@sum check fetch diff test pipe update audit scrub status protect parity repair
+	END
 }
 
-@test "examples: quickstart.sh cleans up after Ctrl-C during a recovery" {
-	mkdir tree tmp
-	echo text >tree/file
-	TMPDIR=$PWD/tmp setsid env --default-signal=INT \
-		"$HOLDFAST_SOURCE/examples/quickstart.sh" tree >out 3>&- &
-	wait_until 300 grep -q 'kill -KILL' out
-	kill -INT -- "-$!" || true # a delayed test may find that the script has finished
-	wait "$!" || [ $? = 130 ]
-	assert_no_output ls tmp
-	wait_until 60 tmp_is_unused
+@test "examples: dcount" {
+	try_examples dcount <<<'@incr decr get set cas next limit watch list reset del'
 }
 
-@test "examples: quickstart.sh cleans up when its reader exits" {
-	mkdir tmp
-	exec 5> >(true)
-	wait "$!"
-	TMPDIR=$PWD/tmp "$HOLDFAST_SOURCE/examples/quickstart.sh" >&5 || true
-	exec 5>&-
-	assert_no_output ls tmp
+@test "examples: dlock" {
+	try_examples dlock <<<'@run guard acquire renew release who list check break'
 }
 
-@test "examples: quickstart.sh refuses a missing or empty directory" {
-	run -66 "$HOLDFAST_SOURCE/examples/quickstart.sh" gone
-	mkdir empty
-	run -66 "$HOLDFAST_SOURCE/examples/quickstart.sh" empty
+@test "examples: hashring" {
+	try_examples hashring <<-'END'
+		echo 'upstream cache { hash $uri consistent; server 10.0.0.1:80; server 10.0.0.2:80; }' >nginx.conf
+		@map grep split import node export explain stats lint tune plot dump
+		cp ring.conf new.conf; hashring node --ring new.conf add 10.0.0.3:80
+		@plan
+	END
+}
+
+@test "examples: hbmon" {
+	try_examples hbmon <<-'END'
+		umask 022; echo '#!/bin/sh' | tee server >backup; chmod +x server backup
+		(umask 077; openssl rand -hex 32 >hbmon.key)
+		python3 -m http.server --bind 127.0.0.1 8080 >server.log 2>&1 &
+		@wait until live probe key
+		&watch
+		hbmon until -- hbmon status
+		@send run status
+		hbmon send --name worker 127.0.0.1 -- false; hbmon until -- grep 'worker is down' changes
+		@ack set forget report
+		printf '%s\n' '[receiver trial]' 'type = command' 'command = true' >hbmon.conf
+		@test-alert
+		&top
+	END
+}
+
+@test "examples: lincheck" {
+	try_examples lincheck <<-'END'
+		printf '0\tinvoke\twrite\tx\t1\n0\tok\twrite\tx\n' >history.tsv
+		@check
+	END
+}
+
+@test "examples: once" {
+	try_examples once <<-'END'
+		echo '#!/bin/sh' >download; chmod +x download
+		@try step run each status steps show list
+		once release-2 -- once step approve --manual </dev/null >log 2>&1 &
+		hbmon until -c 'once steps release-2 | grep approve'
+		@mark forget gc
+	END
+}
+
+@test "examples: paxosd" {
+	try_examples paxosd <<-'END'
+		&run
+		hbmon until -- paxosctl put key value
+	END
+}
+
+@test "examples: paxosctl" {
+	needs_program redis-server
+	try_examples paxosctl <<-'END'
+		paxosd --dev 3 >members 2>paxosd.log &
+		redis-server --appendonly yes --appendfsync always >redis.log &
+		hbmon wait redis://localhost; hbmon until -- test -s members
+		export HOLDFAST_STORE=$(cut -f 2 members | paste -s -d ,)
+		paxosctl put web/size 1; dcount next --store local:old.db invoice
+		@put get watch del txn decide elect lease health copy
+		@failover-wait end-recovery accept-loss schema
+		@status member move-leader alarm compact snapshot restore user role auth verify dump
+		@bench check-history
+	END
+}
+
+@test "examples: rpc" {
+	try_examples rpc <<-'END'
+		seq 3 >access.log; echo unix:rpc.sock >hosts.txt
+		&serve
+		hbmon until -- rpc ping unix:rpc.sock
+		@call fleet list attach jobs ping stat drain
+		wait; rpc serve -l unix:rpc.sock --state-dir state -m 'nap=sh nap' 2>log &
+		echo 'kill -KILL $$' >nap; hbmon until -- rpc ping unix:rpc.sock
+		job=$(rpc call --detach --no-input --id a unix:rpc.sock nap)
+		! rpc attach unix:rpc.sock "$job"
+		@resolve
+		echo 'touch napping; exec sleep 600' >nap
+		job=$(rpc call --detach --no-input unix:rpc.sock nap); hbmon until -- rm napping
+		@cancel
+		echo true >nap
+		@rerun
+	END
+}
+
+@test "examples: tpc-coord" {
+	try_examples tpc-coord <<-'END'
+		mkdir www; echo new >new.html
+		@run file-hook recover list outcome orphans check dump
+		&serve
+		hbmon until -c 'echo "site file:www" | tpc-coord begin --id release-19 -'
+		@abort begin exec commit
+		printf '%s\n' '#!/bin/sh' 'case $1 in prepare) eval "$PREPARE" ;; rollback) ;;' >hook
+		echo 'commit) echo tpc-answer: heuristic-mixed ;; *) echo tpc-answer: unsupported; esac' >>hook
+		chmod +x hook; echo 'mail exec:./hook' >plan
+		! PREPARE='kill -KILL $PPID' tpc-coord run --id release-20 plan
+		@resolve
+		! tpc-coord run --id release-21 plan
+		@forget
+	END
 }

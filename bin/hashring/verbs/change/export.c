@@ -423,4 +423,5 @@ const struct opt_verb export_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "hashring export ring.conf\n",
 };

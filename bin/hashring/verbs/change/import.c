@@ -93,4 +93,5 @@ const struct opt_verb import_verb = {
 	.options = import_options,
 	.config = &import_config,
 	.run = import_run,
+	.example = "hashring import --from nginx nginx.conf >ring.conf\n",
 };

@@ -460,4 +460,5 @@ const struct opt_verb node_verb = {
 	.options = node_options,
 	.config = &node_config,
 	.run = node_run,
+	.example = "hashring node --ring ring.conf --dry-run add cache-4:11211\n",
 };

@@ -124,4 +124,5 @@ const struct opt_verb plan_verb = {
 	.options = plan_options,
 	.config = &plan_config,
 	.run = plan_run,
+	.example = "hashring plan ring.conf new.conf\n",
 };

@@ -150,4 +150,5 @@ const struct opt_verb grep_verb = {
 	.options = grep_options,
 	.config = &grep_config,
 	.run = grep_run,
+	.example = "seq 20 | hashring grep --nodes a,b,c b\n",
 };

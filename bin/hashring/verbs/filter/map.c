@@ -271,4 +271,5 @@ const struct opt_verb map_verb = {
 	.options = map_options,
 	.config = &map_config,
 	.run = map_run,
+	.example = "seq 5 | hashring map --nodes a,b,c\n",
 };

@@ -235,4 +235,5 @@ const struct opt_verb split_verb = {
 	.options = split_options,
 	.config = &split_config,
 	.run = split_run,
+	.example = "seq 20 | hashring split --nodes a,b,c -o shard.%n\n",
 };

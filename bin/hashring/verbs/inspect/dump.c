@@ -78,4 +78,5 @@ const struct opt_verb dump_verb = {
 	.options = dump_options,
 	.config = &dump_config,
 	.run = dump_run,
+	.example = "hashring dump --nodes a,b,c --vnodes 2\n",
 };

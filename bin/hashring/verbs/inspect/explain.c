@@ -222,4 +222,5 @@ const struct opt_verb explain_verb = {
 	.options = explain_options,
 	.config = &explain_config,
 	.run = explain_run,
+	.example = "hashring explain --nodes a,b,c user-17\n",
 };

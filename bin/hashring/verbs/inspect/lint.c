@@ -589,4 +589,5 @@ const struct opt_verb lint_verb = {
 	.options = lint_options,
 	.config = &lint_config,
 	.run = lint_run,
+	.example = "hashring lint --nodes a,b,c\n",
 };

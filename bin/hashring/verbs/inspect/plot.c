@@ -286,4 +286,5 @@ const struct opt_verb plot_verb = {
 	.options = plot_options,
 	.config = &plot_config,
 	.run = plot_run,
+	.example = "hashring plot --nodes a,b,c >ring.svg\n",
 };

@@ -429,4 +429,5 @@ const struct opt_verb stats_verb = {
 	.options = stats_options,
 	.config = &stats_config,
 	.run = stats_run,
+	.example = "hashring stats --nodes a,b,c\n",
 };

@@ -180,4 +180,5 @@ const struct opt_verb tune_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "hashring tune --nodes a,b,c\n",
 };

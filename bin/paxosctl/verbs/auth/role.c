@@ -245,4 +245,5 @@ const struct opt_verb role_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "paxosctl role list\n",
 };

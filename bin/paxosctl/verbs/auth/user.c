@@ -252,6 +252,7 @@ const struct opt_verb user_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "paxosctl user add --no-password --allow-prefix web/ web\n",
 };
 
 /* --- auth */
@@ -323,4 +324,5 @@ const struct opt_verb auth_verb = {
 	.options = common_options,
 	.config = &common_config,
 	.run = run_auth,
+	.example = "paxosctl auth status\n",
 };

@@ -366,4 +366,5 @@ const struct opt_verb bench_verb = {
 	.groups = option_groups,
 	.config = &config,
 	.run = run,
+	.example = "paxosctl bench --count 100 --history history mix\n",
 };

@@ -125,4 +125,5 @@ const struct opt_verb check_history_verb = {
 	.options = common_options,
 	.config = &common_config,
 	.run = run,
+	.example = "paxosctl check-history history\n",
 };

@@ -120,6 +120,7 @@ const struct opt_verb alarm_verb = {
 	.options = common_options,
 	.config = &common_config,
 	.run = run_alarm,
+	.example = "paxosctl alarm\n",
 };
 
 const struct opt_verb compact_verb = {
@@ -132,4 +133,5 @@ const struct opt_verb compact_verb = {
 	.options = common_options,
 	.config = &common_config,
 	.run = run_compact,
+	.example = "paxosctl compact 2\n",
 };

@@ -188,4 +188,5 @@ const struct opt_verb member_verb = {
 	.options = common_options,
 	.config = &common_config,
 	.run = run,
+	.example = "paxosctl member list\n",
 };

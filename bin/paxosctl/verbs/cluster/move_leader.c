@@ -38,4 +38,5 @@ const struct opt_verb move_leader_verb = {
 	.options = common_options,
 	.config = &common_config,
 	.run = run,
+	.example = "paxosctl move-leader\n",
 };

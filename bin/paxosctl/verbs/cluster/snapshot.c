@@ -48,4 +48,5 @@ const struct opt_verb snapshot_verb = {
 	.options = common_options,
 	.config = &common_config,
 	.run = run,
+	.example = "paxosctl snapshot backup.snap\n",
 };

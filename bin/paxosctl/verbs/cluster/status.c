@@ -263,6 +263,7 @@ const struct opt_verb status_verb = {
 	.options = common_options,
 	.config = &common_config,
 	.run = run_status,
+	.example = "paxosctl status\n",
 };
 
 const struct opt_verb health_verb = {
@@ -273,4 +274,5 @@ const struct opt_verb health_verb = {
 	.options = health_options,
 	.config = &health_config,
 	.run = run_health,
+	.example = "paxosctl health\n",
 };

@@ -158,4 +158,5 @@ const struct opt_verb decide_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "paxosctl decide orders/region east\n",
 };

@@ -109,4 +109,5 @@ const struct opt_verb del_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "paxosctl del web/color\n",
 };

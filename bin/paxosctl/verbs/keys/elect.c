@@ -170,4 +170,5 @@ const struct opt_verb elect_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "paxosctl elect scheduler \"$(uname -n)\" -- echo leading\n",
 };

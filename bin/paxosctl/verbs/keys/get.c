@@ -153,4 +153,5 @@ const struct opt_verb get_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "paxosctl get --prefix web/\n",
 };

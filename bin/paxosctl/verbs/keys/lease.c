@@ -145,4 +145,5 @@ const struct opt_verb lease_verb = {
 	.options = common_options,
 	.config = &common_config,
 	.run = run,
+	.example = "paxosctl put --lease \"$(paxosctl lease grant 1m | cut -f 1)\" web/host up\n",
 };

@@ -134,4 +134,5 @@ const struct opt_verb put_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "paxosctl put web/color red\n",
 };

@@ -101,4 +101,5 @@ const struct opt_verb txn_verb = {
 	.options = common_options,
 	.config = &common_config,
 	.run = run,
+	.example = "printf '%s\\n' 'if value web/size = 1' 'put web/size 2' | paxosctl txn\n",
 };

@@ -166,4 +166,5 @@ const struct opt_verb watch_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "paxosctl watch --now --count 1 --prefix web/\n",
 };

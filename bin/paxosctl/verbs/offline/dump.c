@@ -196,4 +196,5 @@ const struct opt_verb dump_verb = {
 	.options = common_options,
 	.config = &common_config,
 	.run = run,
+	.example = "paxosctl dump restored\n",
 };

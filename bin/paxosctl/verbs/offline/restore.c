@@ -100,4 +100,5 @@ const struct opt_verb restore_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "paxosctl restore backup.snap restored\n",
 };

@@ -56,4 +56,5 @@ const struct opt_verb verify_verb = {
 	.options = common_options,
 	.config = &common_config,
 	.run = run,
+	.example = "paxosctl verify restored\n",
 };

@@ -216,4 +216,5 @@ const struct opt_verb copy_verb = {
 	.groups = option_groups,
 	.config = &config,
 	.run = run,
+	.example = "paxosctl copy local:old.db local:new.db\n",
 };

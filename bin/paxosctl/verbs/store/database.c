@@ -143,6 +143,7 @@ const struct opt_verb end_recovery_verb = {
 	.options = common_options,
 	.config = &common_config,
 	.run = run_end_recovery,
+	.example = "paxosctl end-recovery --store redis://localhost 15s\n",
 };
 
 const struct opt_verb accept_loss_verb = {
@@ -153,6 +154,7 @@ const struct opt_verb accept_loss_verb = {
 	.options = common_options,
 	.config = &common_config,
 	.run = run_accept_loss,
+	.example = "paxosctl accept-loss --store redis://localhost\n",
 };
 
 const struct opt_verb schema_verb = {
@@ -163,6 +165,7 @@ const struct opt_verb schema_verb = {
 	.options = schema_options,
 	.config = &schema_config,
 	.run = run_schema,
+	.example = "paxosctl schema >holdfast.sql\n",
 };
 
 const struct opt_verb failover_wait_verb = {
@@ -174,4 +177,5 @@ const struct opt_verb failover_wait_verb = {
 	.options = common_options,
 	.config = &common_config,
 	.run = run_failover_wait,
+	.example = "paxosctl failover-wait --store redis://localhost\n",
 };

@@ -184,6 +184,7 @@ const struct opt_verb check_verb = {
 	.options = options,
 	.config = &config,
 	.run = check,
+	.example = "tpc-coord check\n",
 };
 
 const struct opt_verb dump_verb = {
@@ -194,4 +195,5 @@ const struct opt_verb dump_verb = {
 	.options = options,
 	.config = &config,
 	.run = dump,
+	.example = "tpc-coord dump\n",
 };

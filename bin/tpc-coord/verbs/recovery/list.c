@@ -310,4 +310,5 @@ const struct opt_verb list_verb = {
 	.options = options,
 	.config = &config,
 	.run = list,
+	.example = "tpc-coord list --all\n",
 };

@@ -435,4 +435,5 @@ const struct opt_verb orphans_verb = {
 	.options = options,
 	.config = &config,
 	.run = orphans,
+	.example = "tpc-coord orphans --older 10m\n",
 };

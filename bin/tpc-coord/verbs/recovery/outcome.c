@@ -147,4 +147,5 @@ const struct opt_verb outcome_verb = {
 	.options = options,
 	.config = &config,
 	.run = outcome,
+	.example = "tpc-coord outcome release-17\n",
 };

@@ -171,4 +171,5 @@ const struct opt_verb recover_verb = {
 	.options = options,
 	.config = &config,
 	.run = run,
+	.example = "tpc-coord recover\n",
 };

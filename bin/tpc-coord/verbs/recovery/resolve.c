@@ -740,6 +740,7 @@ const struct opt_verb resolve_verb = {
 	.options = resolve_options,
 	.config = &config,
 	.run = resolve,
+	.example = "tpc-coord resolve --reason 'the host is lost' release-20 abort\n",
 };
 
 const struct opt_verb forget_verb = {
@@ -753,4 +754,5 @@ const struct opt_verb forget_verb = {
 	.options = forget_options,
 	.config = &config,
 	.run = forget,
+	.example = "tpc-coord forget release-21\n",
 };
