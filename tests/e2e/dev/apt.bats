@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# dev/deps/packages beside a package that conflicts with libmariadb-dev. The real apt works on a
-# private repository and status file, and its dpkg only records its arguments.
+# dev/deps/packages with the real apt, which works on a private repository and status file, and
+# whose dpkg only records its arguments.
 # bats file_tags=slow,ci
 
 load ../../lib/dev
@@ -61,4 +61,23 @@ setup()
 	run "$HOLDFAST_SOURCE/dev/deps/packages" --install build
 	grep libmariadb-dev dpkg-calls
 	[ ! -e build/unpacked/libmariadb-dev ]
+}
+
+@test "packages: an installation waits for each lock of apt, and says so" {
+	: >apt/status
+	for lock in lists/lock lock-frontend archives/lock; do
+		rm -f dpkg-calls apt/lists/*_* log
+		# Hold the lock until the wait has been announced.
+		python3 - "apt/$lock" "$HOLDFAST_SOURCE/dev/deps/packages" <<-'END'
+			import fcntl, subprocess, sys
+			lock = open(sys.argv[1], "w")
+			fcntl.lockf(lock, fcntl.LOCK_EX)
+			run = subprocess.Popen([sys.argv[2], "--install", "build"], stderr=subprocess.PIPE)
+			has_waited = any(b"waiting for another program" in line for line in run.stderr)
+			lock.close()
+			run.communicate()
+			sys.exit(not has_waited)
+		END
+		grep libmariadb-dev dpkg-calls
+	done
 }
