@@ -26,9 +26,13 @@ static bool matches(const char *pattern, const char *name)
 	return strcmp(pattern, name) == 0 || fnmatch(pattern, name, 0) == 0;
 }
 
+/* "NAME/" alone names no step. It is a slip, or what an empty variable leaves of "NAME/$step". */
 static bool leads_into(const char *pattern, const char *name)
 {
-	return span_starts(span_str(pattern), span_str(name)) && pattern[strlen(name)] == '/';
+	const size_t length = strlen(name);
+
+	return strncmp(pattern, name, length) == 0 && pattern[length] == '/' &&
+	       pattern[length + 1] != '\0';
 }
 
 static enum step_assumption judge(const struct once_run *run, const char *name)

@@ -171,3 +171,10 @@ assert_ledger()
 	assert_file_is out/a result
 	assert_ledger b
 }
+
+@test "assume-done: a pattern that ends with the slash enters nothing" {
+	script charge
+	run -69 once --assume-done k/ k -- work k
+	run -69 once --assume-done r/charge/ r -- sh -e script
+	assert_ledger
+}
