@@ -8,12 +8,39 @@
 
 #include <fnmatch.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "os/log.h"
 #include "process/flush/flush.h"
 
+#define BANNED_HOME_OF_ENVIRONMENT
 #include "base/banned.h"
+
+#define PATTERNS_VARIABLE "ONCE_ASSUME_DONE" /* one pattern per line */
+
+enum exit_code assumption_init(struct once_run *run, const struct opt_texts *given)
+{
+	struct opt_texts *all = arena_zalloc(&run->texts, 1, sizeof(*all));
+	const char *inherited = getenv(PATTERNS_VARIABLE);
+	const char *lines = inherited == NULL || inherited[0] == '\0' ? NULL : inherited;
+	struct span rest, line;
+
+	for (size_t i = 0; i < given->count; i++)
+		lines = lines == NULL ? given->items[i]
+				      : arena_join(&run->texts, lines, "\n", given->items[i]);
+	if (lines == NULL)
+		return EXIT_YES;
+	rest = span_str(lines);
+	all->items = arena_alloc(&run->texts, rest.len + 1, sizeof(all->items[0]));
+	while (span_cut(&rest, '\n', &line))
+		all->items[all->count++] = arena_copy(&run->texts, line);
+	run->assumed = all;
+	if (given->count == 0 || setenv(PATTERNS_VARIABLE, lines, /* overwrite */ 1) == 0)
+		return EXIT_YES;
+	log_error("cannot set " PATTERNS_VARIABLE ": out of memory");
+	return EXIT_IO;
+}
 
 bool assumption_is_given(const struct once_run *run)
 {

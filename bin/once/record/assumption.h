@@ -7,7 +7,13 @@
 
 #include "bin/once/record/run.h"
 
-/* Return whether the call has --assume-done. */
+/*
+ * Give the run the patterns of this call and of any enclosing one, and export them, so that a key
+ * or batch in the script cannot repeat its work. Log any failure, and return the exit status.
+ */
+enum exit_code assumption_init(struct once_run *run, const struct opt_texts *given);
+
+/* Return whether the call, or one that encloses it, has --assume-done. */
 bool assumption_is_given(const struct once_run *run);
 
 /* Return what the run's patterns say about the name that is its key followed by `suffix`. */

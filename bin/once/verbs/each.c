@@ -113,7 +113,8 @@ static enum exit_code run_batch(const struct each_config *c, struct batch_survey
 		.job_count = num_max(num_min(c->jobs, survey.list->count), 1),
 		.delay_ms = c->delay_ms,
 		/* A rollout would not record new items while an old one has failed. */
-		.failures_max = c->assumed.count > 0 ? 0 : c->failures_max,
+		.failures_max =
+			assumption_is_given(&survey.template->call->run) ? 0 : c->failures_max,
 		.output = { .sink = sink,
 			    .directory = { .path = c->output_dir,
 					   .fd = -1,
@@ -151,8 +152,9 @@ static enum exit_code run_list(const struct each_config *c, struct once_call *ca
 	enum exit_code code;
 
 	call->run.exemptions = &c->exemptions;
-	call->run.assumed = &c->assumed;
-	code = c->is_dry_run || c->skips_flush ? EXIT_YES : assumption_flush(&call->run);
+	code = assumption_init(&call->run, &c->assumed);
+	if (code == EXIT_YES && !c->is_dry_run && !c->skips_flush)
+		code = assumption_flush(&call->run);
 	if (code != EXIT_YES)
 		return code;
 	buf_init(&call->variables, SIZE_MAX / 2);

@@ -16,6 +16,7 @@
 #include "os/clock.h"
 #include "os/log.h"
 #include "bin/once/call/calendar.h"
+#include "bin/once/record/assumption.h"
 #include "bin/once/variables/variables.h"
 #include "bin/once/verbs/command_options.h"
 #include "bin/once/verbs/common.h"
@@ -153,14 +154,15 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 		code = once_open(&call.run, &c->common.store, key);
 	if (code == EXIT_YES) {
 		call.run.exemptions = &c->exemptions;
-		call.run.assumed = &c->assumed;
 		buf_init(&call.variables, SIZE_MAX / 2);
 		/* Unlike a step, a key may name any number of variables. */
 		(void)command_variables_find(c->text, call.argv, environ, &call.variables);
 		if (c->text != NULL)
 			call.argv = command_for_text(&call.run.texts, c->text, "bash", call.argv);
 		display_open(&display, &call);
-		code = once_call_run(&call);
+		code = assumption_init(&call.run, &c->assumed);
+		if (code == EXIT_YES)
+			code = once_call_run(&call);
 		display_close(&display);
 		code = result_report(&call, code, out);
 		if (c->status_fd != 0 && !result_write_status(&call, c->status_fd))

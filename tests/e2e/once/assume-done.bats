@@ -178,3 +178,18 @@ assert_ledger()
 	run -69 once --assume-done r/charge/ r -- sh -e script
 	assert_ledger
 }
+
+@test "assume-done: the keys and batches that a runbook calls obey its patterns" {
+	local named=(--assume-done r/first --assume-done mail --assume-done 'pay/[ab]')
+
+	printf '%s\n' a b c >list
+	script first 'once mail -- work mail >&2' \
+		"once step pay --on-crash rerun -c 'once each pay -- work <list >&2'" ship
+	run -69 once --assume-done r/first r -- sh -e script
+	assert_output_has 'mail: not run, because no --assume-done names it'
+	run -69 once "${named[@]}" r -- sh -e script
+	assert_output_has 'pay/c: not run, because no --assume-done names it'
+	assert_ledger
+	once r -- sh -e script
+	assert_ledger c ship
+}
