@@ -36,6 +36,7 @@ assert_ledger()
 	assert_ledger
 }
 
+# shellcheck disable=SC2094 # the key is also called "file"
 @test "assume-done: the original call replays with its file, pipe or here-document" {
 	echo data >file
 	for option in --assume-done='*' --quiet; do
