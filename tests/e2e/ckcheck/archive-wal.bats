@@ -130,6 +130,7 @@ create_tablespace()
 	[ ! -e "$archive/00000002.history" ]
 }
 
+# bats test_tags=ci
 @test "WAL archive: a repeated segment is accepted, and a conflicting one is refused" {
 	(postgres_exec mkdir "$archive")
 	start_archiving
@@ -158,6 +159,7 @@ create_tablespace()
 	cmp "$archive/$segment" "$PGDATA/pg_wal/$segment"
 }
 
+# bats test_tags=ci
 @test "WAL archive: a later drill fails if a segment is missing, truncated or corrupt" {
 	commands=$(example_block archive-wal.sh pg_basebackup | localize)
 	(postgres_exec env HOME="$POSTGRES_DIR" bash -ec "$commands")
@@ -215,6 +217,7 @@ create_tablespace()
 	assert_equal "$(ls "$POSTGRES_DIR/drill")" kept
 }
 
+# bats test_tags=ci
 @test "WAL archive: the drill fails if a file of the backup is damaged" {
 	postgres_sql 'CREATE TABLE old AS SELECT 1'
 	back_up
@@ -222,6 +225,7 @@ create_tablespace()
 	assert_drill_stops
 }
 
+# bats test_tags=ci
 @test "WAL archive: the drill fails if the recovery ends before its target" {
 	back_up
 	sed -i "s/^recovery_target_name = '/&other/" "$script"

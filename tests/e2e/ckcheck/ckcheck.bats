@@ -385,7 +385,7 @@ odd_names_for_coreutils() {
 	assert_no_output find . -name '.holdfast*'
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "ckcheck: a file that grows while it is read gets no checksum and exits 74" {
 	truncate -s 512M growing
 	ckcheck sum growing >SUMS &

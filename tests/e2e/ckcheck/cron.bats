@@ -78,6 +78,7 @@ unmount()
 	repairs 03:00 host/srv/photos/1.jpg
 }
 
+# bats test_tags=ci
 @test "ckcheck cron: the job of protect-archive for an rsync backup copies a file, and heals it" {
 	needs_program rsync
 	doc_block protect-archive '--from /backup' | install_job back-up-photos

@@ -98,7 +98,7 @@ expect_failed()
 	expect_failed p/i
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "ckcheck update: a rounded or older mtime is not an edit" {
 	make_tree
 	cp S.state state
@@ -121,7 +121,7 @@ expect_failed()
 	expect_failed p/a
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "ckcheck update: new mtimes in a copy are not edits" {
 	for variant in whole subdirectory renamed stateless touched; do
 		echo "$variant"

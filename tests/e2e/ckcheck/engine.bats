@@ -145,6 +145,7 @@ long_files()
 	assert_output_is $'FAILED\ttree/55'
 }
 
+# bats test_tags=ci
 @test "ckcheck: a file with a read error gets no digest and is UNREADABLE" {
 	compile_preload during_read
 	long_files
@@ -161,6 +162,7 @@ long_files()
 	done
 }
 
+# bats test_tags=ci
 @test "ckcheck: a file that is truncated, extended or replaced during a read is read again" {
 	compile_preload during_read
 	long_files

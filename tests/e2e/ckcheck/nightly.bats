@@ -77,6 +77,7 @@ good_night()
 	[ -n "$(snapshots | comm -23 before -)" ]
 }
 
+# bats test_tags=ci
 @test "ckcheck nightly: every job fails if its disk is not mounted" {
 	mkdir -p {srv,backup}/photos
 	echo stray >srv/photos/stray
@@ -86,6 +87,7 @@ good_night()
 	assert_equal "$(ls srv)" photos
 }
 
+# bats test_tags=ci
 @test "ckcheck nightly: a lost manifest comes back from the recovery directory" {
 	make_photos
 	env -C srv ckcheck update -q --protect 5% archive.sha256 photos
@@ -95,6 +97,7 @@ good_night()
 	job protect 2
 }
 
+# bats test_tags=ci
 @test "ckcheck nightly: restic saves no unmounted source, and writes to no unmounted disk" {
 	make_repository
 	mv srv/photos away
@@ -108,6 +111,7 @@ good_night()
 	assert_no_output ls backup
 }
 
+# bats test_tags=ci
 @test "ckcheck nightly: the job fails if restic has saved only a symbolic link" {
 	make_repository
 	for name in photos checksums; do
@@ -121,6 +125,7 @@ good_night()
 	good_night
 }
 
+# bats test_tags=ci
 @test "ckcheck nightly: the job fails if a link leads out of the archive" {
 	make_repository
 	mkdir elsewhere
@@ -188,6 +193,7 @@ in_srv()
 	assert_equal "$(restic dump latest /photos/a/1)" edit
 }
 
+# bats test_tags=ci
 @test "ckcheck nightly: a lost manifest and ransomware expire no snapshot, and a rebuild works" {
 	make_repository
 	rm srv/checksums/SUMS
@@ -201,6 +207,7 @@ in_srv()
 	good_night
 }
 
+# bats test_tags=ci
 @test "ckcheck nightly: rot in the repository stops the expiry on every later night" {
 	make_repository
 	index=$(restic list index | xargs -n 1 restic cat index)

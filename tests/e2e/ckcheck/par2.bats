@@ -440,7 +440,7 @@ harm()
 	done
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "ckcheck: kill -9 at any step of protect and repair loses nothing" {
 	compile_preload die_at
 	mkdir sub good

@@ -811,7 +811,7 @@ on_full_disk()
 	assert_output_has 'cannot write'
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "ckcheck scrub: damage found on a full disk outlasts an update without changes" {
 	rot p/1
 	rot p/9
@@ -823,7 +823,7 @@ on_full_disk()
 	assert_remembered 1
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "ckcheck scrub: damage found on a full disk does not keep other files from being deleted" {
 	rot p/1
 	on_full_disk scrub -q S
@@ -833,7 +833,7 @@ on_full_disk()
 	update --accept p/1
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "ckcheck scrub: --only records damage on a full disk" {
 	rot p/1
 	on_full_disk scrub -q --only p/1 S
@@ -841,7 +841,7 @@ on_full_disk()
 	assert_remembered 1
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "ckcheck update: damage found on a full disk reaches both states, but no hard link" {
 	tamper p/1
 	cp S.state before
@@ -878,7 +878,7 @@ with_header_only()
 	assert_remembered 1
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "ckcheck update: its own unrecorded damage stops it, as does that of scrub --only" {
 	for job in 'update -q S p' 'scrub -q --only p/1 S'; do
 		tamper p/1
@@ -894,7 +894,7 @@ is_after()
 	(($(date +%s) > $1))
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "ckcheck update: damage that only the backup state has counts until the file matches" {
 	for _ in 1 2; do
 		rot p/1
@@ -913,7 +913,7 @@ is_after()
 	ckcheck update -q --delete S p
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "ckcheck scrub: if no damage can be recorded, it says what to do" {
 	rot p/1
 	rot p/2

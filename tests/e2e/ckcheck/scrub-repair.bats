@@ -278,7 +278,7 @@ rename_set()
 	assert_output_is $'CHANGED\tp/a'
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "ckcheck scrub: a kill at any point of a repair loses nothing" {
 	compile_preload die_at
 	make_archive

@@ -220,6 +220,7 @@ repair_with_par2()
 	assert_file_is SUMS.recovery/notes mine
 }
 
+# bats test_tags=ci
 @test "ckcheck update --protect: repairs a corrupt neighbor" {
 	make_archive
 	cp -a tree good
@@ -236,6 +237,7 @@ repair_with_par2()
 	assert_sets 2
 }
 
+# bats test_tags=ci
 @test "ckcheck update --protect: a lost or missing file keeps its old set" {
 	make_archive
 	make_files tree/a 1 50000 large
@@ -259,6 +261,7 @@ repair_with_par2()
 	assert_sets 2
 }
 
+# bats test_tags=ci
 @test "ckcheck update --protect: a file that changes during encoding stays out of the set" {
 	compile_preload during_read
 	# The file is read once to verify it and once to encode it.
@@ -279,6 +282,7 @@ repair_with_par2()
 	done
 }
 
+# bats test_tags=ci
 @test "ckcheck update --protect: corruption that only the renewal can see is not encoded" {
 	make_files tree 3 1000
 	protect tree
@@ -292,6 +296,7 @@ repair_with_par2()
 	assert_sets 1
 }
 
+# bats test_tags=ci
 @test "ckcheck update --protect: a kill at any point leaves every file protected" {
 	compile_preload die_at
 	make_files tree 4 1000
@@ -312,6 +317,7 @@ repair_with_par2()
 	[ "$n" -gt 10 ]
 }
 
+# bats test_tags=ci
 @test "ckcheck update --protect: a first run that is killed keeps its finished sets" {
 	compile_preload during_read
 	make_files tree/a 100 100
@@ -326,6 +332,7 @@ repair_with_par2()
 	assert_compare "$(list_sets | grep -c -F "$first")" -eq 2
 }
 
+# bats test_tags=ci
 @test "ckcheck update --protect: a recovery disk that is not mounted is an error" {
 	make_files tree 3 1000
 	mkdir disk
@@ -348,6 +355,7 @@ repair_with_par2()
 	assert_stderr_has 'has no recovery data yet'
 }
 
+# bats test_tags=ci
 @test "ckcheck update --protect: a full recovery disk keeps the old set" {
 	mkdir disk
 	unshare -m mount -t tmpfs none disk 2>/dev/null || skip_denied mounts
@@ -364,6 +372,7 @@ repair_with_par2()
 	assert_stderr_has 'the old sets are kept'
 }
 
+# bats test_tags=ci
 @test "ckcheck update --protect: a second manifest leaves the sets of the first alone" {
 	make_files one/tree 3 1000
 	make_files two/tree 3 1000

@@ -39,6 +39,7 @@ has_open()
 	readlink "/proc/$1/fd/"* 2>/dev/null | grep -q "/$2\$"
 }
 
+# bats test_tags=ci
 @test "ckcheck check and audit: an edited file is EDITED, and a corrupt one is FAILED" {
 	make_tree
 	sed -i s/a/A/ p/a
@@ -60,6 +61,7 @@ has_open()
 	assert_output_is $'FAILED\tp/c\nFAILED\tp/d'
 }
 
+# bats test_tags=ci
 @test "ckcheck check: a corrupt file in a copy without mtimes is not EDITED" {
 	make_tree
 	mkdir copy
@@ -69,6 +71,7 @@ has_open()
 	assert_output_is $'FAILED\tp/a'
 }
 
+# bats test_tags=ci
 @test "ckcheck update: a missing or damaged state is taken from its backup copy" {
 	for damage in 'rm S.state' 'rot S.state 20' 'rot S.state 300' 'truncate -s 256 S.state'; do
 		echo "$damage"
@@ -88,6 +91,7 @@ has_open()
 	done
 }
 
+# bats test_tags=ci
 @test "ckcheck update: without a backup copy, the intact records of a state are used" {
 	make_tree
 	edit_in_the_past
@@ -128,6 +132,7 @@ has_open()
 	assert_equal "$(grep -vc ^hint: <<<"$stderr")" 1
 }
 
+# bats test_tags=ci
 @test "ckcheck update: a lost manifest is not replaced while its backup copy exists" {
 	make_tree
 	make_backup
@@ -137,6 +142,7 @@ has_open()
 	[ ! -e S ]
 }
 
+# bats test_tags=ci
 @test "ckcheck update: the manifest and the state change together despite kill -9" {
 	compile_preload die_at
 	make_tree

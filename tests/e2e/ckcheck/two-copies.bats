@@ -216,6 +216,7 @@ stall_publisher()
 	run ! heal_with node2
 }
 
+# bats test_tags=ci
 @test "two copies: a lost file fails only its hosts, and stops no other copy" {
 	add_files node1 a
 	./at node1 ./publish a
@@ -258,6 +259,7 @@ stall_publisher()
 	have_two_copies node{1..4}
 }
 
+# bats test_tags=ci
 @test "two copies: one of two concurrent publishers fails, and can be repeated" {
 	spread_files
 	add_files node2 b
@@ -271,6 +273,7 @@ stall_publisher()
 	have_two_copies node{1..4}
 }
 
+# bats test_tags=ci
 @test "two copies: publish refuses a changed file under any spelling, a wrong name and a link" {
 	spread_files
 	./at node2 ./publish a
@@ -312,6 +315,7 @@ stall_publisher()
 	have_two_copies node{1..4}
 }
 
+# bats test_tags=ci
 @test "two copies: no random history loses a copy, succeeds falsely or fails to converge" {
 	watch_jobs
 	"$HOLDFAST_SOURCE/tests/lib/models/copies_model.py" "${SEED:-1}" "${MODEL_ROUNDS:-1}" \

@@ -278,7 +278,7 @@ hint: choose another location with --state FILE"
 	assert_output_is ''
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "ckcheck update: kill -9 at any step loses nothing" {
 	needs_strace
 	make_tree

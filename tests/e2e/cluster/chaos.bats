@@ -6,7 +6,7 @@
 #	CHAOS_PROTOCOL=raft CHAOS_SECONDS=600     run one protocol for longer
 # Takes long: starts first.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

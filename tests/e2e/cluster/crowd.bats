@@ -5,7 +5,7 @@
 #	CROWD="1000 5000 20" bats tests/e2e/cluster/crowd.bats    watches, leases, seconds
 # Takes long: starts first.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -5,7 +5,7 @@
 #	HOSTILE_SECONDS=300     run longer, with attacks in random order
 # Takes long: starts first.
 # shellcheck disable=SC2154 # set by the files that are loaded
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

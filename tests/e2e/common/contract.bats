@@ -331,7 +331,7 @@ check_deadline()
 	check shell
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "contract: a blank command is never a success" {
 	check blank
 }
@@ -356,12 +356,12 @@ check_deadline()
 	check leftovers
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "contract: a failure is never reported as a success" {
 	check status
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "contract: a deadline terminates all descendants, and is never a success" {
 	check deadline
 }
@@ -546,7 +546,7 @@ check_endings()
 	done
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "endings: no interrupted command is repeated" {
 	for place in $KEYED; do
 		check_endings "$place"

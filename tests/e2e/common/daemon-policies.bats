@@ -37,7 +37,7 @@ launch()
 	read -r _ <ready || fail "$(cat log)"
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "a second daemon is refused a directory until the first has died" {
 	local rows=(
 		'paxosd 75 in use by another process'

@@ -110,7 +110,7 @@ fail_each()
 	((faults > 0)) || fail 'no fault was injected'
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "local store: a copy without its log is refused whichever lookup fails" {
 	mkdir store
 	dcount incr -s local:s.db n
@@ -118,7 +118,7 @@ fail_each()
 	fail_each '((status != 0))'
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "local store: the file of another store is refused whichever lookup fails" {
 	mkdir store
 	dcount incr -s local:store/s.db n
@@ -127,7 +127,7 @@ fail_each()
 	fail_each '((status != 0))'
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "local store: a repair keeps the damaged file whichever lookup fails" {
 	mkdir store
 	dcount incr -s local:store/s.db n

@@ -118,7 +118,7 @@ fails_as_full()
 	assert_no_output -1 paxosctl get --prefix k
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "full: a deletion that finally fails for lack of space has no effect" {
 	local count=0 status=0
 

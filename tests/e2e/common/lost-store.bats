@@ -41,7 +41,7 @@ has_ended()
 	! kill -0 "$1" 2>/dev/null
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "lost store: a lock holder terminates its command when a store file is removed" {
 	local file
 

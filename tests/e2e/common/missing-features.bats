@@ -50,7 +50,7 @@ hides_descriptors()
 	hides_descriptors
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "without close_range and /proc, a daemon's command inherits no descriptor" {
 	needs_mounts
 	hides_descriptors "${no_proc[@]}"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # No tool prints the password of a URL, whether the URL is well formed or not.
 # shellcheck disable=SC2154 # set by run
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -91,7 +91,6 @@ assert_hidden()
 }
 
 # The log records the address of a participant only if that participant has answered.
-# bats test_tags=ci
 @test "tpc-coord: a password in the log is not printed" {
 	start_databases
 	printf 'ledger %s password=secret\n\tcreate table t ()\n' "$pg_address" >plan

@@ -92,6 +92,7 @@ with()
 	done
 }
 
+# bats test_tags=ci
 @test "proxy: a failure names the configured proxy, without its password" {
 	local client scheme
 

@@ -58,7 +58,7 @@ is_renewed()
 	dlock -n L -- true
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "dlock: a stuck holder takes a lost lock again, and does not shield other holders" {
 	# shellcheck disable=SC2016 # the command expands it
 	"${AS_USER[@]}" dlock --shared --ttl 60 L -c 'echo $DLOCK_LEASE >lease; ./job' 2>log 3>&- &
@@ -116,7 +116,7 @@ is_renewed()
 	assert_job_status "$caller" 120
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "rpc: a call whose process cannot be terminated is not reported as terminated" {
 	printf '%s\n' '[method job]' "command = $PWD/job" 'allow = user:root' >rpc.conf
 	chown 65534 .

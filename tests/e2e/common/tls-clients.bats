@@ -110,6 +110,7 @@ start_nginx()
 	wait_until 60 is_listening
 }
 
+# bats test_tags=ci
 @test "tls clients: a bad server certificate is refused with the reason" {
 	local name reason
 

@@ -40,6 +40,7 @@ alert_receiver()
 	done
 }
 
+# bats test_tags=ci
 @test "a name that redis-cli would read as a password is hidden in any case" {
 	for scheme in redis REDIS Rediss; do
 		HOLDFAST_STORE=local:$PWD/store.db run -127 dlock name -- "$scheme://secret@db"

@@ -174,7 +174,7 @@ dcount_has_key()
 	python3 "$HOLDFAST_SOURCE/tests/lib/models/counter_model.py" "$store_url" "${SEED:-1}" 80 3
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "dcount incr: after a lost response, a silent watch ends the call with status 120" {
 	python3 "$HOLDFAST_SOURCE/tests/lib/servers/silent_watch_proxy.py" "$store_url" \
 		>url 2>proxy.log 3>&- 4>&- &

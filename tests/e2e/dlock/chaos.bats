@@ -4,7 +4,7 @@
 #
 #	ROUNDS=100 FAULTS=200 dev/test/run-bats dlock/chaos      run longer
 # shellcheck disable=SC2016 # expanded by the shell that the lock guards
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

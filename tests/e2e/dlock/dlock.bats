@@ -316,7 +316,7 @@ dead_waiter()
 	assert_compare "$(cat ran)" -gt "$(cat held)"
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "dlock: a waiter whose lease has expired does not get the lock, but queues again" {
 	on_each_store dead_waiter
 }

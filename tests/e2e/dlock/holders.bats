@@ -60,7 +60,7 @@ broken()
 	assert_equal "$(sort -u log | wc -l)" 2
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "dlock: break terminates the holder before the next one gets the lock" {
 	on_each_store broken
 }
@@ -148,7 +148,7 @@ is_told()
 	assert_compare "$(version)" -gt 1
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "dlock: break reports an unknown outcome if the store stalls at any point" {
 	compile_preload bad_disk
 	LD_PRELOAD=$PWD/bad_disk.so BAD_DISK=$PWD/bad start_store paxosd
@@ -433,7 +433,7 @@ fleeing()
 	assert_equal "$(sort -u log | wc -l)" 2
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "dlock: processes that fork and exit faster than they can be listed are killed too" {
 	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 	export HOLDFAST_STORE=local:$PWD/store.db
@@ -531,7 +531,7 @@ holds_on()
 	[ ! -e ran ]
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "dlock: --delay keeps a lost lock held after its command has ended" {
 	on_each_store holds_on
 }

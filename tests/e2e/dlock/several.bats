@@ -23,6 +23,7 @@ ends_with()
 	[ "$code" = "$1" ] || fail "status $code instead of $1"
 }
 
+# bats test_tags=ci
 @test "several: random overlapping sets of locks neither deadlock nor overlap" {
 	on_each_store contend_for_random_sets
 }
@@ -66,6 +67,7 @@ all_or_none()
 	run -75 dlock -n --shared "$k" --also "$k-b" -- dlock -n "$k-b" -- true
 }
 
+# bats test_tags=ci
 @test "several: -n and -w take all locks or none, and --shared applies to all" {
 	on_each_store all_or_none
 }
@@ -83,10 +85,12 @@ interrupted()
 	states_are "$k" ''
 }
 
+# bats test_tags=ci
 @test "several: breaking any lock terminates the command and releases the others" {
 	on_each_store interrupted dlock break "$k-b"
 }
 
+# bats test_tags=ci
 @test "several: losing any lock terminates the command and releases the others" {
 	! is_kubernetes || skip 'paxosctl cannot open the store kubernetes:'
 	on_each_store interrupted paxosctl del --prefix "holdfast/lock/$k-b"

@@ -81,7 +81,7 @@ each_failure()
 	halts 121 revoke_lease
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "stop-on-failure: a command that fails, is signaled or loses its lock halts the waiters" {
 	on_each_store each_failure
 }
@@ -100,7 +100,7 @@ fails_with_leftover()
 	states_are failed
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "stop-on-failure: the lock halts without waiting for what a failed command has left" {
 	on_each_store fails_with_leftover
 }
@@ -159,7 +159,7 @@ stays_halted()
 	assert_equal "$(dlock who "$k" | cut -f 2,3)" "failed"$'\t'"$(cat held)"
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "stop-on-failure: break does not clear the failure that it causes" {
 	on_each_store stays_halted
 }

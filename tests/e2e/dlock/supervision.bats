@@ -48,7 +48,7 @@ start_job_during_scan()
 	start_job_during_scan exit
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "dlock: a job is awaited although its launcher becomes a daemon during the scan of /proc" {
 	start_job_during_scan 'exec setsid bash await never'
 }

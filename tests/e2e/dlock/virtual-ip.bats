@@ -159,6 +159,7 @@ follow()
 	moves_to b
 }
 
+# bats test_tags=ci
 @test "virtual-ip: a host that is partitioned from the store gives up the address" {
 	TTL=3 start_both
 	part a 'b c'
@@ -170,20 +171,24 @@ follow()
 	moves_to a
 }
 
+# bats test_tags=ci
 @test "virtual-ip: the address moves when either script under the lock is killed" {
 	survives 'KILL 1' 'KILL 2'
 }
 
+# bats test_tags=ci
 @test "virtual-ip: the address moves when either script is stopped, or both are killed" {
 	TTL=3 CHECK_TIMEOUT=2 survives 'STOP 1' 'STOP 2' 'KILL 1,2'
 }
 
+# bats test_tags=ci
 @test "virtual-ip: the address moves when dlock and the scripts are stopped" {
 	TTL=3 start_both
 	kill -STOP -- "-${recipe_pid[a]}"
 	moves_to b
 }
 
+# bats test_tags=ci
 @test "virtual-ip: the kernel removes the address when every process is killed" {
 	local guard
 
@@ -195,6 +200,7 @@ follow()
 	moves_to b
 }
 
+# bats test_tags=ci
 @test "virtual-ip: an address that was configured by other means is not duplicated or removed" {
 	for lifetime in forever 3600; do
 		on a ip address replace "$VIP/24" dev eth0 valid_lft $lifetime preferred_lft 60
@@ -219,6 +225,7 @@ follow()
 	VIP=10.5.0.1 has_address a
 }
 
+# bats test_tags=ci
 @test "virtual-ip: the check sees neither its own text nor the password, and is logged once" {
 	# shellcheck disable=SC2016 # the check expands it
 	HOLDFAST_USER=name:secret start_recipe a \

@@ -101,6 +101,7 @@ last_request()
 	done
 }
 
+# bats test_tags=ci
 @test "hbmon probe: a third server cannot direct the credentials to a path of its choice" {
 	local other via='redirect/302?'
 
@@ -275,6 +276,7 @@ start_prober()
 	wait_until 60 grep -q 'does not match absent' events
 }
 
+# bats test_tags=ci
 @test "hbmon probe: cookies follow redirects, but a third server cannot use a session" {
 	local other
 

@@ -314,6 +314,7 @@ watch_rotating()
 	assert_file_is hooks web
 }
 
+# bats test_tags=ci
 @test "hbmon: a hook whose result rotates the journal does not run again after a restart" {
 	mkdir state
 	watch --state state
@@ -345,6 +346,7 @@ watch_rotating()
 	assert_equal "$(sort -u hooks)" old # the hook also runs for the degraded monitor
 }
 
+# bats test_tags=ci
 @test "hbmon: a reload cannot remove the key of a monitor that faces the network" {
 	make_key key
 	monitor=0.0.0.0:${monitor#*:}
@@ -353,6 +355,7 @@ watch_rotating()
 	grep -q 'reload failed.*requires --key-file' log
 }
 
+# bats test_tags=ci
 @test "hbmon: a reload rotates the key, and locks out a sender whose key was removed" {
 	make_key old
 	make_key new
@@ -397,6 +400,7 @@ watch_rotating()
 	assert_compare "$(grep -c 'malformed heartbeat' log)" -lt 25
 }
 
+# bats test_tags=ci
 @test "hbmon: the page requires a valid client certificate, and a reload replaces the TLS files" {
 	local page
 	local -a client=(curl -sf --cacert ca.pem --cert anna.pem --key anna.key)

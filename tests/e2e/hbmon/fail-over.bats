@@ -3,7 +3,7 @@
 # breaks the lock of a failed holder, and makes node a fail in several ways.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run and start_store
 # shellcheck disable=SC2016 # the service's variables are expanded by its own shell
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

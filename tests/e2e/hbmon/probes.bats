@@ -60,6 +60,7 @@ await_checks()
 	wait_until 60 has_grown "$1" $(($(wc -l <"$1") + 8))
 }
 
+# bats test_tags=ci
 @test "hbmon: a failed probe reports its cause, its blame and the details, but no secret" {
 	make_ca ca
 	make_certificate ca soon server '' -days 3 -startdate 20200101000000Z
@@ -152,6 +153,7 @@ await_checks()
 	wait_until 60 has a up recovered
 }
 
+# bats test_tags=ci
 @test "hbmon: an invalid probe is refused with its line, and without its secrets" {
 	local wanted message lines
 

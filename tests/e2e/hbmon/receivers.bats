@@ -51,6 +51,7 @@ backup()
 	hbmon run -n backup --to "$monitor" --spool . -- sh -c "$1" >/dev/null || :
 }
 
+# bats test_tags=ci
 @test "hbmon: an invalid receiver is refused with its line, and without its secrets" {
 	local lines message
 
@@ -265,6 +266,7 @@ backup()
 	assert_compare "$(jq -r '.headers["webhook-id"]' requests | sort -u | wc -l)" -ge 3
 }
 
+# bats test_tags=ci
 @test "hbmon: the output of a job cannot break a template, add a header, or mention a channel" {
 	start_server
 	configure_job '[receiver *]' 'type = webhook' 'group-wait = 0' \
@@ -400,6 +402,7 @@ backup()
 	assert_equal "$(grep -c 'HTTP status 500: x\{200\}$' <<<"$output")" 2
 }
 
+# bats test_tags=ci
 @test "hbmon: an error hides a password that the server repeats in another encoding" {
 	start_server
 	printf '%s\n' '401 a p@ss/w"ord b p@ss\/w\"ord c p\u0040ss/w\u0022ord d p%40ss%2fw%22ord' \

@@ -113,7 +113,7 @@ is_refused()
 	LOG=c call 0
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "bindings: a transaction with a store needs that store or a copy, but not its log" {
 	any_store_kind=postgres
 	postgres_start max_prepared_transactions=4
@@ -204,7 +204,7 @@ is_refused()
 	effects_are b
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "bindings: a key that may have expired is refused" {
 	start_hosts a --keep-for 1s
 	for command in "rpc call -k ann --id \$ONCE_ID $server work" \
@@ -242,7 +242,7 @@ is_refused()
 	assert_no_output dcount list -s local:c
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "bindings: each namespace of a server is a place of its own" {
 	keyed 'dcount incr -s "$AT" --id "$ONCE_ID" n'
 	for kind in paxosd postgres redis; do

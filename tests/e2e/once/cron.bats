@@ -230,6 +230,7 @@ check_is_silent()
 	fails_and_recovers 02:00 down
 }
 
+# bats test_tags=ci
 @test "cron: the line of once(1) retries a failed backup, but does not repeat a successful one" {
 	make_host
 	manual_crontab once.1 | install_crontab
@@ -239,6 +240,7 @@ check_is_silent()
 	is_not_repeated 01:30
 }
 
+# bats test_tags=ci
 @test "cron: the nightly line of the production guide repeats only a failed backup" {
 	make_host
 	doc_block production '--slot day' >host/etc/cron.d/nightly
@@ -290,6 +292,7 @@ start_nightly_backup()
 	paxosctl put -s "$url" key changed
 }
 
+# bats test_tags=ci
 @test "cron: the nightly snapshot reports a failure, and keeps the existing file" {
 	start_nightly_backup production
 	kill "$server"

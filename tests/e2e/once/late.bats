@@ -133,7 +133,7 @@ start_delayed()
 	effects_are a a a
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "late: gc does not exit with 69 after it has deleted a key" {
 	use_proxy
 	once a -- true

@@ -11,6 +11,7 @@ load ../../lib/runbook
 
 # bats file_tags=slow
 
+# bats test_tags=ci
 @test "outages: a step does not start before the store has its claim" {
 	any_store_start paxosd
 	runbook <<<'act pause; once step a -- act a'
@@ -24,6 +25,7 @@ load ../../lib/runbook
 	effects_are pause a
 }
 
+# bats test_tags=ci
 @test "outages: the script does not continue before the store has the result of a step" {
 	any_store_start paxosd
 	runbook <<<'once step a -- act a; act next'
@@ -38,6 +40,7 @@ load ../../lib/runbook
 	steps_are a:done
 }
 
+# bats test_tags=ci
 @test "outages: a signal ends a step's wait for the store, and its command does not run" {
 	any_store_start paxosd
 	runbook <<<'act pause; once step a -- act a'
@@ -50,6 +53,7 @@ load ../../lib/runbook
 	effects_are pause
 }
 
+# bats test_tags=ci
 @test "outages: an approval and a running step survive restarts of the store" {
 	any_store_start paxosd
 	runbook <<-'END'
@@ -70,6 +74,7 @@ load ../../lib/runbook
 	once steps -t 60s r | grep $'^a\tdone'
 }
 
+# bats test_tags=ci
 @test "outages: a run that was taken over while it was stopped starts no further step" {
 	any_store_start paxosd
 	runbook <<<'once step a -- act a; act "$CALL"; once step b -- act b'

@@ -2,7 +2,7 @@
 # The rollback recipes of the guides under faults; see tests/lib/models/rollback_model.py.
 #
 # For a longer search, set SEED and MODEL_TRIALS, or use `make test-long TOOL=once`.
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -59,17 +59,17 @@ life_of_a_runbook()
 	life_of_a_runbook local
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "once: a runbook resumes, repeats a step and expires, on paxosd" {
 	life_of_a_runbook paxosd
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "once: a runbook resumes, repeats a step and expires, on PostgreSQL" {
 	life_of_a_runbook postgres
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "once: a runbook resumes, repeats a step and expires, on Redis" {
 	life_of_a_runbook redis
 }

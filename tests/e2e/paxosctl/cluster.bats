@@ -74,6 +74,7 @@ has_proposed()
 	[ "$count" -ge "$((${seen:-0} + $1))" ] && seen=$count
 }
 
+# bats test_tags=ci
 @test "paxosctl: decide returns the first proposal even if the leader dies meanwhile" {
 	start_cluster
 	paxosctl put -t 1m a 1
@@ -177,6 +178,7 @@ post()
 	[ -e asked ]
 }
 
+# bats test_tags=ci
 @test "paxosctl: a write that gets status 404 may have been applied, and is not repeated" {
 	local port
 

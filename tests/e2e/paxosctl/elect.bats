@@ -82,7 +82,7 @@ endings()
 }
 
 # Both commands ignore requests to terminate. Their tokens must not interleave in the log.
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "elect: a killed leader is succeeded only after all of its processes have exited" {
 	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 	export HOLDFAST_STORE=${STORE:-local:$PWD/store.db}

@@ -109,7 +109,7 @@ start_with_users()
 	export HOLDFAST_USER=root:a
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "paxosctl restore: users, leases and the results of once are preserved" {
 	start_with_users --data old
 	paxosctl put --ttl 1h leased 1
@@ -325,7 +325,7 @@ flip()
 	printf %b "\\x$byte" | dd of="$1" bs=1 seek="$2" conv=notrunc status=none
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "paxosctl verify: a directory is valid after kill -9, and corruption is identified" {
 	start --data d
 	run -75 paxosctl verify d

@@ -78,7 +78,7 @@ conditions()
 	assert_output_is 1
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "paxosctl: a change whose condition is false exits 1 and has no effect" {
 	on_each_store conditions
 }
@@ -118,7 +118,7 @@ decisions()
 	paxosctl del -p holdfast/decide/
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "paxosctl: decide returns the first proposed value to every caller" {
 	k=1$((k % 10))
 	on_each_store decisions
@@ -171,7 +171,7 @@ transactions()
 	assert_equal "$(paxosctl del "$k")" 1
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "paxosctl: a transaction executes one branch atomically" {
 	on_each_store transactions
 }

@@ -99,6 +99,7 @@ has_compacted()
 }
 
 # A member that was paused receives many changes together with their compaction.
+# bats test_tags=ci
 @test "watch: a watch on a paused member receives the events compacted in the meantime" {
 	local host last watcher
 
@@ -169,6 +170,7 @@ end_tokens()
 	echo "$store_pid" >>pids
 }
 
+# bats test_tags=ci
 @test "watch: logs in again when its token expires, with no missing or duplicate events" {
 	local kind watcher
 
@@ -187,6 +189,7 @@ end_tokens()
 	done
 }
 
+# bats test_tags=ci
 @test "watch: a lock is not lost when its holder has to log in again" {
 	local holder
 

@@ -68,7 +68,7 @@ first_result()
 	kill "$job" 2>/dev/null || true
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "paxosd: a watch of one key resumes after an automatic compaction if it missed nothing" {
 	start --data d --keep-revisions 2
 	paxosctl put -t 1m key discarded
@@ -85,7 +85,7 @@ first_result()
 	assert_equal "$(first_result $((kept + 1)))" canceled
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "paxosd: a watch from before a restore is canceled, even after an automatic compaction" {
 	start --data old
 	paxosctl put -t 1m key saved

@@ -45,6 +45,7 @@ has_no_alarm()
 	assert_no_output paxosctl alarm -t 1m
 }
 
+# bats test_tags=ci
 @test "members: a member whose data diverges exits permanently, and the others continue" {
 	local protocol replacing
 
@@ -78,6 +79,7 @@ has_no_alarm()
 }
 
 # Two of three members would be enough if neither could come back with an empty data directory.
+# bats test_tags=ci
 @test "members: no write is acknowledged that the loss of a data directory could undo" {
 	local protocol
 
@@ -234,6 +236,7 @@ clients_find()
 	done
 }
 
+# bats test_tags=ci
 @test "members: a cluster grows from three to five and back under load, removing the leader" {
 	local protocol first others name
 
@@ -353,6 +356,7 @@ is_watched()
 	assert_file_is alarms "$id"$'\tNOSPACE'
 }
 
+# bats test_tags=ci
 @test "members: the key can be rotated member by member under load, with no loss" {
 	local member
 
@@ -412,6 +416,7 @@ etcd_snapshot_fails()
 	[ ! -e etcd.db ]
 }
 
+# bats test_tags=ci
 @test "members: a member that restarts without a quorum serves no stale reads or snapshots" {
 	local list
 

@@ -94,6 +94,7 @@ login()
 		grep -q '"token"'
 }
 
+# bats test_tags=ci
 @test "migrate: paxosd has every key and lease of an etcd snapshot, at a higher revision" {
 	read -r _ saved _ <"$SAVED/dump"
 	run -0 --separate-stderr paxosctl restore "$SAVED/open.db" new
@@ -111,6 +112,7 @@ login()
 	assert_equal "$(paxosctl put a 3)" $((revision + 1))
 }
 
+# bats test_tags=ci
 @test "migrate: a backup in etcd's format repeats no revision, however often it is restored" {
 	start --data first
 	paxosctl put a saved
@@ -165,6 +167,7 @@ login()
 	assert_compare "$(paxosctl restore stopped other | cut -f 3)" -gt 1000000000
 }
 
+# bats test_tags=ci
 @test "migrate: etcd has every key, revision, event and lease of a snapshot from paxosd" {
 	start --data new
 	migrate fill "$HOLDFAST_STORE" 3000

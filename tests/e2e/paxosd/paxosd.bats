@@ -341,7 +341,7 @@ has_ended()
 	jq -e -s 'all(.[]; .time and .level and .area and .text)' log
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "paxosd: a cluster survives the loss of its leader, for every protocol" {
 	local protocol
 
@@ -410,7 +410,7 @@ reads()
 	assert_equal "$(paxosctl get -s "$1" "$2")" "$3"
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "paxosd: a lost member is replaced, and exits if it returns, for every protocol" {
 	local protocol net list name status
 
@@ -457,7 +457,7 @@ reads()
 	done
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "paxosd: a member that lost its data directory is refused until it is added again" {
 	local net list status=0
 

@@ -48,7 +48,7 @@ launch_with_stale_member()
 	wait_until 120 paxosctl put color blue
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "recovery: a snapshot does not fail over from a busy member to a stale one" {
 	local key reader saving
 
@@ -71,7 +71,7 @@ launch_with_stale_member()
 	reads "http://$net.4:2379" color blue
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "recovery: a stale member refuses a snapshot to any client" {
 	launch_with_stale_member
 	run -0 curl -sS -m 120 "http://$net.3:2379/v3/maintenance/snapshot" -d '{}'

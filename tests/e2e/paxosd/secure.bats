@@ -308,6 +308,7 @@ secrets_in()
 	done | paste -s -d ' '
 }
 
+# bats test_tags=ci
 @test "secure: a capture of plain text contains the key, the value and the password" {
 	needs_program tcpdump
 	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379,http://$net.3:2379
@@ -317,6 +318,7 @@ secrets_in()
 	assert_equal "$(secrets_in peers.pcap)" 'key value'
 }
 
+# bats test_tags=ci
 @test "secure: a capture of a cluster with TLS contains no key, value or password" {
 	needs_program tcpdump
 	make_key peer.key

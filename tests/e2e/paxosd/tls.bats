@@ -81,7 +81,7 @@ logged()
 	wait_until 60 grep -q -e "$1" log || fail "$(cat log)"
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "paxosd tls: each kind of bad certificate is refused, and the log says which" {
 	local version name reason
 
@@ -144,7 +144,7 @@ logged()
 	run -1 grep -iE 'insecure|compression enabled|[23] vulnerable' scan
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "paxosd tls: a certificate identifies its user, unless the client has a password" {
 	local replay=(--from-rev 1 --count 1)
 

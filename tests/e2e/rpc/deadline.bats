@@ -93,6 +93,7 @@ assert_not_sent()
 	[ ! -e frozen-ran ]
 }
 
+# bats test_tags=ci
 @test "rpc: a server that stops responding during a call gives status 120 soon after the deadline" {
 	echo 'kill -STOP "$(cat pid)"; touch stopped' >freeze
 	hold_clock_until stopped serve -m freeze='sh freeze'
@@ -102,6 +103,7 @@ assert_not_sent()
 	assert_stderr_is "rpc: freeze: $server: the server does not respond"
 }
 
+# bats test_tags=ci
 @test "rpc: a refusal by the next server does not hide that the call may have run" {
 	echo 'kill -9 "$(cat pid)"' >crash
 	first=unix:$PWD/first
@@ -129,6 +131,7 @@ assert_not_sent()
 	assert_equal "$(rpc call --no-input --via "unix:closing,$server" hello)" hello
 }
 
+# bats test_tags=ci
 @test "rpc: a call that exceeds its method's time limit fails even if the command exits 0" {
 	echo 'trap "exit 0" TERM; touch trapped; tail -f /dev/null & wait' >job
 	offer job 'sh job' 'timeout = 500ms'

@@ -42,6 +42,7 @@ serve_dying()
 	touch armed
 }
 
+# bats test_tags=ci
 @test "rpc: if the server is killed at any step, a command runs at most once" {
 	need_die_at
 	ln -s "$(command -v rpc)" server
@@ -80,6 +81,7 @@ serve_dying()
 	assert_equal "$(sort runs | uniq -d)" ''
 }
 
+# bats test_tags=ci
 @test "rpc: a client that is killed at any step leaves no command running and can retry" {
 	need_die_at
 	offer job 'sh job' 'argument = word? any'
@@ -183,6 +185,7 @@ memory_kib()
 	((after - before < 12000)) || fail "$before KiB before, $after KiB after"
 }
 
+# bats test_tags=ci
 @test "rpc: commands inherit no descriptors, and the server reaps orphans when it is PID 1" {
 	serve -m files='ls /proc/self/fd' 7</dev/null 8>lock
 	# The fourth descriptor is the directory that ls reads.

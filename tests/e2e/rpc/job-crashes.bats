@@ -65,6 +65,7 @@ has_exited()
 	! grep -qs '^State:.[^Z]' "/proc/$1/status"
 }
 
+# bats test_tags=ci
 @test "jobs: a running job survives SIGKILL and SIGTERM, and queued jobs follow in order" {
 	configure 'concurrency = 1'
 	start_hooks
@@ -85,6 +86,7 @@ has_exited()
 	assert_equal "$(grep -Eo 'job: (started|finished)' log | cut -c 6 | xargs)" 'f s f s f'
 }
 
+# bats test_tags=ci
 @test "jobs: a job that ends while no server runs keeps its result" {
 	configure
 	start_hooks
@@ -97,6 +99,7 @@ has_exited()
 	assert_runs a
 }
 
+# bats test_tags=ci
 @test "jobs: a killed runner takes its command along, and only an idempotent job runs again" {
 	configure
 	start_hooks
@@ -121,6 +124,7 @@ has_exited()
 	assert_runs 'a b b'
 }
 
+# bats test_tags=ci
 @test "jobs: an idempotent call runs again while the loss of its first run is being stored" {
 	compile_preload bad_disk
 	configure 'idempotent = yes' 'allow = any'
@@ -270,6 +274,7 @@ start_dying()
 	unset -f rpc
 }
 
+# bats test_tags=ci
 @test "jobs: whichever write the server dies before, a delivery runs exactly once" {
 	compile_preload die_at
 	ln -s "$(command -v rpc)" server
@@ -293,6 +298,7 @@ start_dying()
 	((n > 5 && n < 80))
 }
 
+# bats test_tags=ci
 @test "jobs: whichever write a runner dies before, the job's state is true" {
 	compile_preload die_at
 	ln -s "$(command -v rpc)" server
@@ -376,6 +382,7 @@ start_dying()
 	assert_job "$job" 124
 }
 
+# bats test_tags=ci
 @test "jobs: a synchronous delivery that a crash interrupts is unknown, and does not run again" {
 	configure 'webhook-reply = output'
 	mkfifo a.hold
@@ -420,6 +427,7 @@ start_dying()
 	assert_reply 500 'result was lost'
 }
 
+# bats test_tags=ci
 @test "jobs: a slow sync blocks no call, and a failed sync acknowledges nothing" {
 	compile_preload bad_disk
 	configure
@@ -499,6 +507,7 @@ start_dying()
 	submit c
 }
 
+# bats test_tags=ci
 @test "jobs: limits refuse new jobs and delete old output, but keep keys" {
 	settings=$'job-queue = 1\njob-disk-max = 6K\njob-output-max = 4\nmax-in = 8K'
 	configure 'concurrency = 1'
@@ -587,6 +596,7 @@ start_dying()
 	assert_equal "$(uniq ids | wc -l)" 1
 }
 
+# bats test_tags=ci
 @test "jobs: a synchronous delivery that was waiting at a crash runs when it is redelivered" {
 	configure 'webhook-reply = output' 'concurrency = 1'
 	mkfifo a.hold b.hold
@@ -675,6 +685,7 @@ start_dying()
 	log_has 'cannot sync the database'
 }
 
+# bats test_tags=ci
 @test "jobs: a cancellation outlasts the server and the runner" {
 	configure 'idempotent = yes'
 	start_hooks
@@ -692,6 +703,7 @@ start_dying()
 	assert_runs a
 }
 
+# bats test_tags=ci
 @test "jobs: truncated files neither repeat a job nor shorten its input" {
 	configure 'concurrency = 1'
 	start_hooks
@@ -711,6 +723,7 @@ start_dying()
 	assert_runs a
 }
 
+# bats test_tags=ci
 @test "jobs: a server whose database or state directory is deleted accepts nothing" {
 	configure
 	for file in state/jobs.db state/jobs.db-wal state; do
@@ -749,6 +762,7 @@ start_dying()
 	assert_job "$job" 0
 }
 
+# bats test_tags=ci
 @test "jobs: a result that cannot be read at first is not lost" {
 	compile_preload during_read
 	configure

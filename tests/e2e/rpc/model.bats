@@ -5,7 +5,7 @@
 #
 # For a longer search, set SEED (the first seed), MODEL_SEEDS (how many) and MODEL_STEPS (the
 # requests for each seed), or use `make test-long TOOL=rpc`.
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

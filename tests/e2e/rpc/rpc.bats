@@ -218,7 +218,7 @@ load ../../lib/tls
 	assert_equal "$(wc -l <runs)" 3
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "rpc: a server with a key refuses callers without that key" {
 	make_key key
 	make_key other
@@ -297,7 +297,7 @@ load ../../lib/tls
 	has_count started 0
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "rpc: certificates authenticate both sides and identify the caller" {
 	make_ca ca
 	for name in server alice bob; do

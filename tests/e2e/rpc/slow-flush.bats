@@ -34,12 +34,14 @@ teardown()
 	wait "$!"
 }
 
+# bats test_tags=ci
 @test "slow flush: a job is unknown after its deadline" {
 	start 'timeout = 5s'
 	bearer k -d ''
 	run -120 rpc attach "$server" "$job"
 }
 
+# bats test_tags=ci
 @test "slow flush: a canceled job is unknown, with or without a runner" {
 	for reply in accepted output; do
 		start "webhook-reply = $reply"

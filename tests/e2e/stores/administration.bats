@@ -75,6 +75,7 @@ sets_failover_wait()
 	assert_stderr_has 'appendfsync is everysec'
 }
 
+# bats test_tags=ci
 @test "stores: health reports an unreachable database without its password" {
 	for scheme in postgres redis; do
 		run_tool paxosctl health -t 200ms -s "$scheme://app:s3cret@127.0.0.1:1/0"
@@ -84,6 +85,7 @@ sets_failover_wait()
 	done
 }
 
+# bats test_tags=ci
 @test "stores: passwords in the notations of psql and redis-cli are hidden" {
 	for store in 'host=h password=s3cret' "host=::1 password = 'a@ s3cret'"; do
 		run -64 env HOLDFAST_STORE="$store" dlock x -- true
@@ -118,6 +120,7 @@ sets_failover_wait()
 	assert_equal "$(dcount incr --store "${HOLDFAST_STORE/app@/guest@}" x)" 1
 }
 
+# bats test_tags=ci
 @test "stores: a configuration file with a password in its URL must not be world-readable" {
 	for url in postgres://app:s3cret@db/app 'postgres://db/app?password=s3cret' \
 		redis://:s3cret@cache; do

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # dlock break exits with status 0 only if no command of the lock's holders can still be running.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run and by the helpers, in the same shell
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -67,7 +67,6 @@ compact_all()
 	paxosctl compact -t 60s "$(paxosctl put -t 60s other 1)"
 }
 
-# bats test_tags=slow,ci
 @test "break: a restore is not taken for the end of the holder" {
 	any_store_start paxosd
 	paxosctl snapshot backup
@@ -130,7 +129,6 @@ compact_all()
 	assert_job_status "$breaker" 0
 }
 
-# bats test_tags=slow,ci
 @test "break: a holder with --keep-running that expires behind another is not overlooked" {
 	any_store_start paxosd
 	hold_stopped --shared

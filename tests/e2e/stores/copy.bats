@@ -95,6 +95,7 @@ finish_copy()
 	wait "$copier" || status=$?
 }
 
+# bats test_tags=ci
 @test "copy: data and tokens survive a chain through all stores, with a kill in every copy" {
 	local from=$a to token last lease number=1
 
@@ -168,6 +169,7 @@ finish_copy()
 	assert_equal "$(contents "$a")" $'color\tred'
 }
 
+# bats test_tags=ci
 @test "copy: tpc-coord remembers a committed transaction, and does not use an old lease ID" {
 	start_server paxosd
 	a=$store_url
@@ -184,6 +186,7 @@ finish_copy()
 	assert_compare "$(lease_of "$b" holdfast/tpc/name/next)" -gt 0
 }
 
+# bats test_tags=ci
 @test "copy: a write whose response is lost is recognized" {
 	start_server paxosd
 	pad "$a" new
@@ -218,6 +221,7 @@ finish_copy()
 	assert_equal "$(dcount get -s "$b" visits)" 2
 }
 
+# bats test_tags=ci
 @test "copy: --overwrite raises a sequence, but never lowers one" {
 	for _ in 1 2 3; do
 		dcount next -s "$a" behind
@@ -232,6 +236,7 @@ finish_copy()
 	assert_equal "$(dcount next -s "$b" ahead) $(dcount next -s "$b" behind)" '4 4'
 }
 
+# bats test_tags=ci
 @test "copy: --overwrite never lets a completed command run again or sooner" {
 	local key job=(sh job)
 
@@ -294,6 +299,7 @@ finish_copy()
 	assert_equal "$(dcount next -s "$STORE" -t 1m invoice)" 2
 }
 
+# bats test_tags=ci
 @test "copy: a source with a lock, a leader, a running job or an open transaction is refused" {
 	export HOLDFAST_STORE=$a
 	run -75 dlock deploy -- paxosctl copy "$a" "$b"
@@ -515,6 +521,7 @@ copy_with()
 	END
 }
 
+# bats test_tags=ci
 @test "copy: an etcd with a lower revision is refused unless lower tokens are accepted" {
 	stores | grep -q etcd || skip 'needs etcd and a release build'
 	start_server etcd

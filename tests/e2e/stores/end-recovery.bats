@@ -182,21 +182,25 @@ frees_other_leases()
 	assert_output_has crashed
 }
 
+# bats test_tags=ci
 @test "end-recovery: PostgreSQL keeps the locks that it remembers, and grants the others" {
 	use postgres
 	keeps_only_known_locks
 }
 
+# bats test_tags=ci
 @test "end-recovery: Redis keeps the locks that it remembers, and grants the others" {
 	use redis
 	keeps_only_known_locks
 }
 
+# bats test_tags=ci
 @test "end-recovery: PostgreSQL refuses while a longer lock is past its deadline" {
 	use postgres
 	revives_no_lock
 }
 
+# bats test_tags=ci
 @test "end-recovery: Redis refuses while a longer lock is past its deadline" {
 	use redis
 	revives_no_lock
@@ -212,6 +216,7 @@ frees_other_leases()
 	frees_other_leases
 }
 
+# bats test_tags=ci
 @test "end-recovery: a late request does not end a later period on PostgreSQL" {
 	local seen
 
@@ -223,6 +228,7 @@ frees_other_leases()
 	assert_recovering
 }
 
+# bats test_tags=ci
 @test "end-recovery: a late request does not end a later period on Redis" {
 	local request
 

@@ -60,10 +60,12 @@ allows_no_long_lock()
 	paxosctl lease grant -t 60s 1h
 }
 
+# bats test_tags=ci
 @test "store hints: a Redis server without an append-only file grants no long lock" {
 	allows_no_long_lock 'appendonly no'
 }
 
+# bats test_tags=ci
 @test "store hints: a Redis server that can evict keys grants no long lock" {
 	allows_no_long_lock 'maxmemory 100mb' 'maxmemory-policy allkeys-lru'
 }

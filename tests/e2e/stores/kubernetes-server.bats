@@ -158,6 +158,7 @@ skewed()
 	assert_holders 2
 }
 
+# bats test_tags=ci
 @test "kubernetes: a holder that is cut off ends before the next starts, despite wrong clocks" {
 	concurrently 'skewed 0 0 5 5' 'skewed -3600 0 3600 0' 'skewed 3600 0 -3600 0' \
 		'skewed 0 -3600 0 3600' 'skewed 0 3600 0 -3600'
@@ -196,11 +197,13 @@ first_use()
 	assert_output_has waiting
 }
 
+# bats test_tags=ci
 @test "kubernetes: a new, deleted, emptied or copied Lease waits for any forgotten holder" {
 	concurrently first_use 'forgotten lease DELETE' 'forgotten empty_lease' \
 		'forgotten restore_copy'
 }
 
+# bats test_tags=ci
 @test "kubernetes: lost replies, repeated writes and throttling cause no overlap or duplicate" {
 	local pids=()
 
@@ -243,6 +246,7 @@ first_use()
 	assert_holders 51
 }
 
+# bats test_tags=ci
 @test "kubernetes: an outage of the API server ends only the holders whose TTL it exceeds" {
 	kubernetes_use_store
 	dlock -T 15s short -- sh -c ': >begun; exec tail -f /dev/null' 3>&- &

@@ -40,7 +40,7 @@ set_aside_count()
 	assert_equal "$(set_aside_count)" 1
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "local repair: a repair that is killed at any step loses nothing and can be repeated" {
 	local call step
 

@@ -89,11 +89,13 @@ crash_postgres()
 	ttl_limit
 }
 
+# bats test_tags=ci
 @test "locks: a holder and a waiter survive a crash of PostgreSQL" {
 	use postgres
 	rides_out crash_postgres
 }
 
+# bats test_tags=ci
 @test "locks: a holder and a waiter survive a crash of Redis" {
 	any_store_start redis
 	rides_out any_store_crash
@@ -106,6 +108,7 @@ refused_by_recovery()
 	[[ $stderr = *failover* ]] || fail "$*" "$stderr"
 }
 
+# bats test_tags=ci
 @test "locks: after a failover, callers wait for the recovery period or exit with 69" {
 	use postgres
 	postgres_add_standby standby
@@ -149,6 +152,7 @@ refused_by_recovery()
 	assert_compare "$(cat token)" -gt "$old_token"
 }
 
+# bats test_tags=ci
 @test "locks: a failover that undoes a release and an expiry does not change the holder" {
 	use postgres
 	postgres_add_standby standby

@@ -52,6 +52,7 @@ stops_until_accepted()
 	paxosctl health -t 60s
 }
 
+# bats test_tags=ci
 @test "loss: after FLUSHDB, sequences and new runs wait for an operator" {
 	any_store_start redis
 	redis_cli primary -n 1 set cached page
@@ -64,6 +65,7 @@ stops_until_accepted()
 	stops_until_accepted 'FLUSHDB'
 }
 
+# bats test_tags=ci
 @test "loss: after a dump is restored, sequences and new runs wait for an operator" {
 	any_store_start postgres
 	once --store-timeout 60s early -- echo result
@@ -130,6 +132,7 @@ skip_to_transaction()
 	done
 }
 
+# bats test_tags=ci
 @test "loss: a new store is refused if it has received the keys of a dump, but not its head" {
 	any_store_start postgres
 	dcount next -t 60s invoice
@@ -256,6 +259,7 @@ store_rows()
 	assert_equal "$(paxosctl get -t 60s color)" blue
 }
 
+# bats test_tags=ci
 @test "loss: a request that was sent before FLUSHDB does not accept that loss" {
 	local request
 
@@ -272,6 +276,7 @@ store_rows()
 	[ "${request[0]}" = EVALSHA ]
 }
 
+# bats test_tags=ci
 @test "loss: a request that was sent before a restore does not accept that loss" {
 	local seen
 

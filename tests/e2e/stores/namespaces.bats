@@ -106,10 +106,12 @@ check_all()
 	[ "$*" = "--store $HOLDFAST_STORE" ]
 }
 
+# bats test_tags=ci
 @test "namespaces: are separate in a local store" {
 	check_all local
 }
 
+# bats test_tags=ci
 @test "namespaces: are separate in paxosd, and cannot administer it" {
 	check_all paxosd
 	on "$a" paxosctl status
@@ -118,6 +120,7 @@ check_all()
 	run -64 on "$a" paxosctl auth enable
 }
 
+# bats test_tags=ci
 @test "namespaces: are separate in PostgreSQL, and share the failover wait" {
 	check_all postgres
 	assert_equal "$(dcount get -s "$b&sslmode=disable" n)" 1
@@ -126,6 +129,7 @@ check_all()
 	assert_equal "$(on "$a" paxosctl failover-wait)" 60
 }
 
+# bats test_tags=ci
 @test "namespaces: are separate in Redis" {
 	check_all redis
 }
@@ -154,6 +158,7 @@ check_all()
 	on "$a" dlock --wait 30s job -- true
 }
 
+# bats test_tags=ci
 @test "namespaces: a copy of a whole store protects the locks, sequences and results of each" {
 	use local
 	hold "$a"

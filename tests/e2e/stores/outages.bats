@@ -75,6 +75,7 @@ survives_downtime()
 	finish_job "$runner"
 }
 
+# bats test_tags=ci
 @test "outages: the downtime of PostgreSQL does not count against a lease" {
 	any_store_start postgres
 	survives_downtime postgres_restart
@@ -96,11 +97,13 @@ survives_downtime()
 	run -69 dlock renew -t 60s lapsed "$token"
 }
 
+# bats test_tags=ci
 @test "outages: the downtime of Redis does not count against a lease" {
 	any_store_start redis
 	survives_downtime redis_restart primary
 }
 
+# bats test_tags=ci
 @test "outages: a result is stored even if the command ends while the server is down" {
 	any_store_start postgres
 	once --store-timeout 5s --lost-after 60s key -- "${job[@]}" >result 3>&- &
@@ -157,6 +160,7 @@ lapse_run()
 	wait_until 60 has_crashed "${*: -1}"
 }
 
+# bats test_tags=ci
 @test "outages: once reclaims a run, unless another call has taken its key or its slots" {
 	any_store_start redis
 	lapse_run --slot day free
@@ -223,6 +227,7 @@ lapse_lock()
 	finish_job "$holder"
 }
 
+# bats test_tags=ci
 @test "outages: with --keep-running, dlock reclaims a free lock, and yields to a new holder" {
 	any_store_start redis
 	lapse_lock free
@@ -240,6 +245,7 @@ lapse_lock()
 	run -121 dlock --store-timeout 60s -T 60s --keep-running broken -- dlock break -t 60s broken
 }
 
+# bats test_tags=ci
 @test "outages: with --keep-running, dlock recognizes its own entry after lost responses" {
 	any_store_start paxosd
 	python3 "$HOLDFAST_SOURCE/tests/lib/servers/lossy_proxy.py" \
@@ -259,6 +265,7 @@ lapse_lock()
 	finish_job "$holder"
 }
 
+# bats test_tags=ci
 @test "outages: break does not claim to have ended a command that may keep running" {
 	any_store_start redis
 	dlock --store-timeout 60s -T 5s --keep-running cut-off -- "${job[@]}" 3>&- &
@@ -270,6 +277,7 @@ lapse_lock()
 	[ "$status" = 1 ] || assert_status 120 # on a slow host, the lock has expired first
 }
 
+# bats test_tags=ci
 @test "outages: with --keep-running, dlock does not reclaim a lock that was broken meanwhile" {
 	any_store_start redis
 	for name in first second; do
@@ -293,6 +301,7 @@ lapse_lock()
 	done
 }
 
+# bats test_tags=ci
 @test "outages: an interrupted break does not hide --keep-running from the next one" {
 	any_store_start redis
 	dlock --store-timeout 60s -T 60s --keep-running cut-off -- "${job[@]}" 3>&- &

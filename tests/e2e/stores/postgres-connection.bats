@@ -107,6 +107,7 @@ while True:
 	assert_output_is value
 }
 
+# bats test_tags=ci
 @test "postgres connection: a malformed URL is a usage error that hides the password" {
 	local url
 
@@ -118,6 +119,7 @@ while True:
 	done
 }
 
+# bats test_tags=ci
 @test "postgres connection: --show-store hides passwords" {
 	run_tool dlock -s 'postgres://app:secret@h/app?password=secret&sslmode=require' --show-store
 	assert_output_is $'postgres://app:***@h/app?password=***&sslmode=require\t--store'
@@ -129,6 +131,7 @@ while True:
 	assert_stderr_has 'sslmode=verify-full'
 }
 
+# bats test_tags=ci
 @test "postgres connection: a commit that no standby has confirmed is never a success" {
 	local status=0
 

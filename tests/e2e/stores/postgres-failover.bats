@@ -2,7 +2,7 @@
 # What a PostgreSQL store does when its server restarts or is replaced.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 # shellcheck disable=SC2016 # the commands expand their own variables
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 load ../../lib/common
 load ../../lib/postgres

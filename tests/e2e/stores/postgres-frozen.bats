@@ -88,6 +88,7 @@ assert_harmless()
 }
 
 # The proxy corrupts a statement, because a cancellation cannot be timed to hit it.
+# bats test_tags=ci
 @test "postgres frozen: an error after the commit is an unknown outcome, and spoils no session" {
 	start_proxy pgbouncer FETCH WRONG
 	run_tool paxosctl put -s "$proxy" -t 60s key committed

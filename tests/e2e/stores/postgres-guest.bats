@@ -132,6 +132,7 @@ assert_no_number()
 	assert_stderr_has "$1"
 }
 
+# bats test_tags=ci
 @test "postgres restore: with must_exist, no client gets an answer before the restore is complete" {
 	dump_and_drop
 	HOLDFAST_STORE="$STORE?must_exist=yes"
@@ -150,6 +151,7 @@ assert_no_number()
 	assert_equal "$(dcount next -t 60s invoice)" 3
 }
 
+# bats test_tags=ci
 @test "postgres restore: a dump that is loaded over a new store duplicates nothing" {
 	dump_and_drop
 	dcount next -t 60s invoice
@@ -160,6 +162,7 @@ assert_no_number()
 	dcount get -t 60s invoice
 }
 
+# bats test_tags=ci
 @test "postgres guest: a holder does not take a store that has vanished for an empty one" {
 	dlock --store-timeout 60s -T 10s job -- sh -c 'touch held; exec tail -f /dev/null' 3>&- &
 	wait_until 60 test -e held

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # What a PostgreSQL store does when two servers of its URL accept writes.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 load ../../lib/common
 load ../../lib/postgres
@@ -54,7 +54,6 @@ teardown()
 	postgres_is_true "recovery_end > '-infinity' AND has_synced FROM holdfast.head"
 }
 
-# bats test_tags=ci
 @test "postgres primaries: health fails if two servers accept writes, and creates no store" {
 	postgres_promote standby
 	run_tool paxosctl health -t 60s

@@ -104,6 +104,7 @@ assert_cheap()
 	assert_equal "$(paxosctl get -t 60s --prefix "$long" | cut -f 2 | paste -s)" $'a\tb'
 }
 
+# bats test_tags=ci
 @test "postgres schema: expired leases are invisible before their turn, and locks go first" {
 	postgres_expect ok grant 9000 60 lock
 	postgres_expect 'ok *' run put lock v 9000 ''
@@ -123,6 +124,7 @@ assert_cheap()
 	postgres_is_true 'count(*) > 500 FROM holdfast.leases'
 }
 
+# bats test_tags=ci
 @test "postgres schema: no expired lock stays hidden, where a restart would revive it" {
 	postgres_sql 'INSERT INTO holdfast.leases SELECT generate_series(1, 200), 60, now(), true;
 		UPDATE holdfast.head SET next_expiry = now()'

@@ -146,6 +146,7 @@ stall_write_of()
 	await_commit
 }
 
+# bats test_tags=ci
 @test "postgres standby: a deletion that was retried in vain has an unknown outcome" {
 	dcount incr -t 60s visits
 	stall_write_of hold_clock_until waiting dcount del -t 500ms visits
@@ -162,6 +163,7 @@ lose_write_of()
 	wait_until 60 postgres_is_true "bool_or(value LIKE '2 %') FROM holdfast.keys"
 }
 
+# bats test_tags=ci
 @test "postgres standby: a write that only the primary has is reported to no client" {
 	# The first ID publishes the shared lease, so the next call writes nothing but its number.
 	dcount next -t 60s --id first invoice
@@ -196,6 +198,7 @@ lose_write_of()
 	assert_output_has 'read-only transaction'
 }
 
+# bats test_tags=ci
 @test "postgres standby: tpc-coord cancels no commit, and does not add to those that it has left" {
 	postgres_psql "$STORE" -c 'CREATE TABLE entry (n int)'
 	printf 'a pg:%s\n\tINSERT INTO entry VALUES (1)\n' "$STORE" >one
@@ -259,6 +262,7 @@ assert_recovery_needs_standby()
 	postgres_is_true 'count(*) = 0 FROM pg_largeobject_metadata'
 }
 
+# bats test_tags=ci
 @test "postgres standby: an interrupted one-phase commit of tpc-coord has an unknown outcome" {
 	export PGOPTIONS='-c client_min_messages=error -c synchronous_commit=local'
 	for function in pg_terminate_backend pg_cancel_backend; do
@@ -268,6 +272,7 @@ assert_recovery_needs_standby()
 	done
 }
 
+# bats test_tags=ci
 @test "postgres standby: a canceled COMMIT PREPARED stays pending, even if warnings are hidden" {
 	for level in warning error; do
 		export PGOPTIONS="-c client_min_messages=$level"
@@ -279,6 +284,7 @@ assert_recovery_needs_standby()
 	done
 }
 
+# bats test_tags=ci
 @test "postgres standby: a canceled PREPARE is not a yes vote" {
 	postgres_psql "$STORE" -c 'DROP TABLE IF EXISTS entry; CREATE TABLE entry (n int)'
 	printf '%s pg:%s\n\tINSERT INTO entry VALUES (1)\n' a "$STORE" b "$STORE" >plan

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # What a lagging replica must not cause on PostgreSQL and Redis.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 load ../../lib/common
 load ../../lib/postgres

@@ -2,7 +2,7 @@
 # What a Redis store does when its server is replaced, restarts, or loses keys.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 # shellcheck disable=SC2016 # the commands expand their own variables
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 load ../../lib/common
 load ../../lib/redis
@@ -161,7 +161,6 @@ contend_after_failover()
 	assert_recovering
 }
 
-# bats test_tags=ci
 @test "redis failover: a backup is not taken for a replica, and does not hide one" {
 	start 'repl-diskless-sync-delay 0'
 	redis_cli primary --rdb backup.rdb

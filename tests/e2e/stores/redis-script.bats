@@ -56,6 +56,7 @@ changes_so_far()
 	APPENDFSYNC='' assert_reply 'ok *' run put a 1 0 ''
 }
 
+# bats test_tags=ci
 @test "redis script: reads, polls and refused programs write nothing" {
 	assert_reply 'ok *' run put a 1 0 ''
 	before=$(changes_so_far)
@@ -75,6 +76,7 @@ changes_so_far()
 	assert_compare "$(awk -F '[=,]' '{ calls += $2 } END { print calls }' statistics)" -le 50
 }
 
+# bats test_tags=ci
 @test "redis script: a user that lacks one write command changes nothing" {
 	assert_reply 'ok *' run put a 1 0 ''
 	before=$(changes_so_far)
@@ -83,6 +85,7 @@ changes_so_far()
 	assert_equal "$(changes_so_far)" "$before"
 }
 
+# bats test_tags=ci
 @test "redis script: a replica refuses reads too, even if it is writable" {
 	assert_reply 'ok *' run put a 1 0 ''
 	redis_cli primary config set replica-read-only no
@@ -90,11 +93,13 @@ changes_so_far()
 	assert_reply 'READONLY *' run range a '' 0 0 0 0 '' 0 0 0 0
 }
 
+# bats test_tags=ci
 @test "redis script: a store behind Sentinel can lose writes, even before it has a replica" {
 	APPENDFSYNC=always assert_reply 'ok * can_lose 0' inspect
 	APPENDFSYNC=always assert_reply 'ok * can_lose 1 warning *sentinels*' inspect sentinel
 }
 
+# bats test_tags=ci
 @test "redis script: a store of another format is left alone" {
 	redis_cli primary hset '{holdfast}:head' format 2
 	ACCEPTS=1 assert_reply 'ERR the store has format 2, but this program uses format 1*' inspect

@@ -209,7 +209,7 @@ prepare_tls()
 
 # --- TLS.
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "TLS verifies the server's certificate and name" {
 	prepare_tls
 	make_ca other
@@ -259,7 +259,7 @@ prepare_tls()
 	assert_fails 120 'timed out waiting for a reply' "redis://$fake" -t 3s
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "a replica is refused, also for reads" {
 	redis_start
 	assert_next 1 "$STORE"
@@ -324,7 +324,7 @@ prepare_tls()
 
 # --- Sentinel.
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "sentinels name the primary while at least half of them answer" {
 	redis_start
 	for name in s1 s2 s3; do
@@ -342,7 +342,7 @@ prepare_tls()
 	assert_keeps_failing 69 '1 of 3 sentinels named the primary, but 2 must' "$url"
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "a sentinel that has missed a failover is overruled" {
 	redis_start
 	redis_add_server new
@@ -398,7 +398,7 @@ start_watch()
 	wait_until 60 change_is_seen
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "a long-lived client leaves a deposed primary that still responds" {
 	redis_start
 	redis_add_server new
@@ -412,7 +412,7 @@ start_watch()
 	wait_until 60 has_moved
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "a holder that is cut off from the sentinels loses its lock" {
 	redis_start
 	redis_add_sentinel sentinel

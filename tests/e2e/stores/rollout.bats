@@ -4,7 +4,7 @@
 #
 #	ROUNDS=50 SEED=1 dev/test/run-bats stores/rollout      run longer
 # shellcheck disable=SC2154,SC2016,SC2030,SC2031 # set by run and by the helpers, in the same shell
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -95,10 +95,12 @@ recovery()
 	outage redis
 }
 
+# bats test_tags=ci
 @test "unavailable: a recovering PostgreSQL reports no lock as held or free" {
 	recovery postgres
 }
 
+# bats test_tags=ci
 @test "unavailable: a recovering Redis reports no lock as held or free" {
 	recovery redis
 }

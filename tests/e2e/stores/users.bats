@@ -66,6 +66,7 @@ basics()
 	basics
 }
 
+# bats test_tags=ci
 @test "users: during recovery, once stores results but starts no command, and counters work" {
 	local waiters=()
 
@@ -160,10 +161,12 @@ check_forgotten_users()
 	grep -q 'lock was lost.*failover' dlock.err
 }
 
+# bats test_tags=ci
 @test "users: if PostgreSQL forgets them, once restores its claim, and dcount and dlock say so" {
 	check_forgotten_users postgres
 }
 
+# bats test_tags=ci
 @test "users: if Redis forgets them, once restores its claim, and dcount and dlock say so" {
 	check_forgotten_users redis
 }
@@ -182,6 +185,7 @@ replicate()
 	wait_until 60 postgres_is_true "sync_state = '$1' FROM pg_stat_replication"
 }
 
+# bats test_tags=ci
 @test "users: tpc-coord needs a synchronous standby, but recovers with an asynchronous one" {
 	compile_preload die_at
 	use postgres max_prepared_transactions=10
@@ -221,6 +225,7 @@ replicate()
 	[[ $output = *'cannot contain a password'* && $output != *sesame* ]]
 }
 
+# bats test_tags=ci
 @test "users: rpc serve keeps the password of a store URL from methods, arguments and logs" {
 	local url
 

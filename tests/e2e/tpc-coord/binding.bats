@@ -67,6 +67,7 @@ gives()
 	[ "$got" = "$3" ] || fail "$1: expected $3, but there is: $got" "$(show_run)"
 }
 
+# bats test_tags=ci
 @test "tpc-coord: an unexpected row count aborts, and names the statement" {
 	for db in pg my; do
 		work $db 'update account set balance = balance - :n where id = 0;
@@ -122,6 +123,7 @@ gives()
 	done
 }
 
+# bats test_tags=ci
 @test "tpc-coord: a value that its column cannot hold is an error" {
 	printf 'a\0b' >nul
 	printf 'a\377b' >invalid
@@ -137,6 +139,7 @@ gives()
 	gives my 'select count(*) from item' 0
 }
 
+# bats test_tags=ci
 @test "tpc-coord: text that is not a number matches no account" {
 	printf '1\0x' >nul
 	for db in pg my; do
@@ -152,6 +155,7 @@ gives()
 	done
 }
 
+# bats test_tags=ci
 @test "tpc-coord: MariaDB cannot lose the warning that text is not a number" {
 	local find='select 1 from account where id = :id' clear='update account set balance = 0'
 

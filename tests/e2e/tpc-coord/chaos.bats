@@ -2,7 +2,7 @@
 # Kills coordinators and databases at random while they run transfers, four at a time. For a longer
 # run, set TPC_TRANSACTIONS=500. Set SEED to repeat the random choices.
 # shellcheck disable=SC2154 # set by run and by databases.bash
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

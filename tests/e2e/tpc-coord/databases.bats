@@ -2,7 +2,7 @@
 # Transfers between an account in PostgreSQL and one in MariaDB. The tests check that the total is
 # conserved, that no branch stays prepared, and that the exit status reports the outcome.
 # shellcheck disable=SC2154 # set by run and by databases.bash
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -545,7 +545,6 @@ finish()
 	grep 'shop' err
 }
 
-# bats test_tags=ci
 @test "tpc-coord: recovery detects a manual commit of an aborted branch despite a crash" {
 	begin --id move
 	pg "commit prepared '$in_ledger'"

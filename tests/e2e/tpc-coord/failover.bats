@@ -2,7 +2,7 @@
 # Transactions over PostgreSQL and MariaDB while an asynchronous PostgreSQL standby is promoted. The
 # promoted standby takes over the address of the primary.
 # shellcheck disable=SC2154 # set by run, store.bash and databases.bash
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -98,7 +98,6 @@ reuse_transaction_ids()
 	pg "$(printf 'begin; insert into other values (1); commit;%.0s' {1..20})"
 }
 
-# bats test_tags=ci
 @test "tpc-coord: a branch that the promoted standby never received is a mixed outcome" {
 	start_standby
 	cut_replication
@@ -187,7 +186,6 @@ direct_ledger_to()
 	export PGSERVICEFILE=$PWD/services
 }
 
-# bats test_tags=ci
 @test "tpc-coord: a standby at the address does not prove that a branch is gone" {
 	start_standby
 	pg_address=${pg_address/5439/5440} wait_for pg

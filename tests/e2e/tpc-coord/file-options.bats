@@ -79,7 +79,7 @@ needs_second_user()
 	refused 'unknown user' 'put f source owner=no-such-user'
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "tpc-coord: a new tree appears whole or not at all after a kill at any step" {
 	compile_preload die_at
 	printf '%s\n' 'app file:app' ' mkdir a' ' mkdir a/b' ' put a/b/f source' \

@@ -132,7 +132,7 @@ shown()
 	assert_no_output find small -type f ! -name .guard -o -type l
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "tpc-coord: a commit stays pending while the directory's disk is not mounted" {
 	compile_preload die_at
 	printf 'papers file:papers\n\tput invoice source\n' >plan
@@ -166,7 +166,7 @@ shown()
 	assert_no_output find papers -name '.tpc?*'
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "tpc-coord: a renamed directory keeps its locks and still commits" {
 	decide_and_die 'put invoice source'
 	mv papers moved
@@ -179,7 +179,7 @@ shown()
 	assert_no_output find moved -name '.tpc?*'
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "tpc-coord: a commit stays pending while a subdirectory is unavailable" {
 	mkdir papers/sub
 	decide_and_die 'put invoice source' 'put sub/page source'
@@ -198,7 +198,7 @@ shown()
 	assert_no_output find papers -name '.tpc?*' -o -name 'tpc.*'
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "tpc-coord: a change to several files is atomic after a kill at any step" {
 	compile_preload die_at
 	mkdir papers/sub

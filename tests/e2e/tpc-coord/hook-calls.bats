@@ -189,7 +189,7 @@ prepare_as_with_sudo()
 	wait_until 60 test -e survived
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "tpc-coord: calls of a branch stay in order when the coordinator is killed at any step" {
 	local at code file
 

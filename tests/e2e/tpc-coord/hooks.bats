@@ -46,6 +46,7 @@ assert_calls()
 	[ "$(grep -vx -e list -e status calls | xargs)" = "$1" ] || fail "calls: $(xargs <calls)"
 }
 
+# bats test_tags=ci
 @test "tpc-coord: any non-zero status of prepare aborts and is rolled back" {
 	for code in 2 3 4 7 64; do
 		echo "exit $code" >on-prepare
@@ -57,6 +58,7 @@ assert_calls()
 	done
 }
 
+# bats test_tags=ci
 @test "tpc-coord: commit and rollback are retried after any non-zero status" {
 	for code in 4 5 6 7; do
 		echo "rm \"\$0\"; exit $code" | tee on-commit >on-rollback
@@ -71,6 +73,7 @@ assert_calls()
 	done
 }
 
+# bats test_tags=ci
 @test "tpc-coord: a failed list is treated as an outage, not as an unsupported verb" {
 	run_plan
 	for code in 1 2 64; do
@@ -106,6 +109,7 @@ assert_calls()
 	done
 }
 
+# bats test_tags=ci
 @test "tpc-coord: an invalid answer counts as a failure" {
 	while read -r script; do
 		echo "$script" >on-prepare

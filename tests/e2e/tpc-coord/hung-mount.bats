@@ -125,6 +125,7 @@ assert_catches_up()
 	assert_status 0
 }
 
+# bats test_tags=ci
 @test "tpc-coord: an abandoned commit excludes later attempts until it has ended" {
 	miss_commit
 	echo renameat >b.hung
@@ -141,6 +142,7 @@ assert_catches_up()
 	assert_catches_up
 }
 
+# bats test_tags=ci
 @test "tpc-coord: a directory that missed a commit and returns empty gets the next version" {
 	miss_commit
 	rm -r b
@@ -150,6 +152,7 @@ assert_catches_up()
 	assert_catches_up
 }
 
+# bats test_tags=ci
 @test "tpc-coord: a directory that missed a rollback gets the next version" {
 	crash_until is_prepared
 	mv b away

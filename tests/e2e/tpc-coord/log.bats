@@ -63,7 +63,7 @@ flip()
 }
 
 # shellcheck disable=SC2016 # the quoted text is a script
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "tpc-coord: the name of a forgotten transaction stays in use after compaction" {
 	local i hook
 
@@ -163,7 +163,7 @@ flip()
 	assert_equal "$(tpc-coord list --all --log log | wc -l)" 11
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "tpc-coord: a crash during compaction loses nothing" {
 	needs_strace
 	large_plan "$PWD" >large

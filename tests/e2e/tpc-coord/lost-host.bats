@@ -138,6 +138,7 @@ check_mixed()
 	has 999 1002
 }
 
+# bats test_tags=ci
 @test "tpc-coord: a host without a log repairs transactions through paxosd" {
 	any_store_start paxosd
 	check_undecided
@@ -146,6 +147,7 @@ check_mixed()
 	[ ! -e "${XDG_STATE_HOME:-$HOME/.local/state}/holdfast/tpc" ]
 }
 
+# bats test_tags=ci
 @test "tpc-coord: a host without a log repairs transactions through PostgreSQL" {
 	any_store_start postgres
 	check_undecided
@@ -153,6 +155,7 @@ check_mixed()
 	check_mixed
 }
 
+# bats test_tags=ci
 @test "tpc-coord: resolve does not commit what the lost host has reported as aborted" {
 	local branch
 
@@ -168,6 +171,7 @@ check_mixed()
 	has 1000 1000
 }
 
+# bats test_tags=ci
 @test "tpc-coord: the branches of an abandoned commit are orphans on every host" {
 	local branch address
 
@@ -186,6 +190,7 @@ check_mixed()
 	expect 66 forget --participant "$my_address"
 }
 
+# bats test_tags=ci
 @test "tpc-coord: one namespace does not resolve the branches of another, or answer for its names" {
 	local staging production branch
 
@@ -232,6 +237,7 @@ check_mixed()
 	lists ''
 }
 
+# bats test_tags=ci
 @test "tpc-coord: a host that returns does not bring back a forgotten outcome in the store" {
 	any_store_start paxosd
 	lose_host 'COMMIT PREPARED' --id torn
@@ -245,6 +251,7 @@ check_mixed()
 	run -0 tpc-coord outcome --log log.* torn
 }
 
+# bats test_tags=ci
 @test "tpc-coord: outcome reads a log, and does not guess while the store is down" {
 	tpc-coord run --log log --id good plan
 	printf 'ledger %s\n\tselect pg_sleep(60)\n' "$pg_address" >slow
@@ -258,6 +265,7 @@ check_mixed()
 	expect 3 orphans
 }
 
+# bats test_tags=ci
 @test "tpc-coord: run finishes an overdue transaction of a lost host that has its name" {
 	any_store_start paxosd
 	lose_host 'COMMIT PREPARED' --id decided

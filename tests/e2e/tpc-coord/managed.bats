@@ -80,6 +80,7 @@ end_unconfirmed_branch()
 	assert_stderr_has 'cannot tell whether the branch was committed or lost'
 }
 
+# bats test_tags=ci
 @test "tpc-coord: an unconfirmed commit counts if a lazy server has not restarted" {
 	my 'set global innodb_flush_log_at_trx_commit = 2'
 	end_unconfirmed_branch commit
@@ -88,6 +89,7 @@ end_unconfirmed_branch()
 	assert_status 0
 }
 
+# bats test_tags=ci
 @test "tpc-coord: an unconfirmed commit counts after the restart of a server that flushes" {
 	my 'set global innodb_flush_log_at_trx_commit = 1'
 	end_unconfirmed_branch commit
@@ -144,6 +146,7 @@ has_two_sales()
 	my 'delete from books.sale'
 }
 
+# bats test_tags=ci
 @test "tpc-coord --store: a script of named transactions resumes after a kill at any step" {
 	my 'delete from books.sale'
 	printf '%s\n' "ledger $pg_address" ' insert into sale values (1)' "shop $my_address" \

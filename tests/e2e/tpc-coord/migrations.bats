@@ -59,6 +59,7 @@ fails()
 	assert_stderr_has "$2"
 }
 
+# bats test_tags=ci
 @test "examples: migrate-shards.sh applies each up file once, in numeric order" {
 	write 2_a.up.sql 'BEGIN;' '-- reverse lookup index' @a 'END;'
 	write '08_b {}.up.sql' @b
@@ -85,6 +86,7 @@ fails()
 	holds ab
 }
 
+# bats test_tags=ci
 @test "migrate-shards.sh: a failed file changes no shard, and earlier files stay" {
 	local sql
 
@@ -129,6 +131,7 @@ fails()
 	assert_no_output pg "select to_regclass('a.t')"
 }
 
+# bats test_tags=ci
 @test "migrate-shards.sh: concurrent first runs all succeed, and apply each file once" {
 	local pids=() pid
 
@@ -144,6 +147,7 @@ fails()
 	holds ab
 }
 
+# bats test_tags=ci
 @test "migrate-shards.sh: a repeat finishes a run that was killed before or between commits" {
 	compile_preload die_at
 	run -137 die_before 'PREPARE TRANSACTION' "${script[@]}"
@@ -163,6 +167,7 @@ fails()
 	gives a
 }
 
+# bats test_tags=ci
 @test "migrate-shards.sh: a history that another role has planted is not read" {
 	pg 'create role other; create view b.holdfast_migration as select 1 / 0 number;
 		alter view b.holdfast_migration owner to other'

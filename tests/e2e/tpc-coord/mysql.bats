@@ -86,6 +86,7 @@ leaves_change()
 	assert_no_output my 'select * from safe; xa recover'
 }
 
+# bats test_tags=ci
 @test "tpc-coord: an abort that leaves a change to a non-transactional table is not clean" {
 	plan 'insert into heap values (1)' 'insert into safe values (1)' 'select nothing'
 	leaves_change
@@ -102,6 +103,7 @@ is_asleep()
 	[ -n "$(my "select id from information_schema.processlist where state = 'User sleep'")" ]
 }
 
+# bats test_tags=ci
 @test "tpc-coord: an outage after a change to a non-transactional table uses up the name" {
 	plan 'insert into myisam values (1)' 'select sleep(600)'
 	tpc-coord run --log log --id t --timeout 10m plan 3>&- &
@@ -117,6 +119,7 @@ is_asleep()
 	assert_stderr_has 'already ran'
 }
 
+# bats test_tags=ci
 @test "tpc-coord: a dry run that changes a non-transactional table is not clean" {
 	plan 'insert into myisam values (1)' 'insert into safe values (1)'
 	leaves_change --dry-run
@@ -156,6 +159,7 @@ is_asleep()
 	assert_equal "$(my 'select * from safe')" 1
 }
 
+# bats test_tags=ci
 @test "tpc-coord: recovery commits and rolls back although autocommit is off" {
 	mkdir state
 	cp "$HOLDFAST_SOURCE/tests/lib/participant.sh" hook
@@ -173,6 +177,7 @@ is_asleep()
 	assert_equal "$(my 'select * from safe; xa recover')" 1
 }
 
+# bats test_tags=ci
 @test "tpc-coord: sql_select_limit=0 hides neither a prepared branch nor a lasting change" {
 	cp "$db_dir/my.cnf" my.cnf
 	echo 'init-command="SET sql_select_limit = 0"' >>my.cnf
@@ -194,6 +199,7 @@ replace_data()
 	wait_for my
 }
 
+# bats test_tags=ci
 @test "tpc-coord: a re-initialized MariaDB server is not mistaken for the original" {
 	mkdir state
 	cp "$HOLDFAST_SOURCE/tests/lib/participant.sh" hook

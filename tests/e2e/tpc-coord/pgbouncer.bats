@@ -58,6 +58,7 @@ settings()
 	postgres_sql "select count(*) from pg_stat_activity where application_name like 'tpc.%'"
 }
 
+# bats test_tags=ci
 @test "tpc-coord: no name, setting or role stays in a session of PgBouncer" {
 	local before work second
 
@@ -77,6 +78,7 @@ settings()
 	has_balance 10
 }
 
+# bats test_tags=ci
 @test "tpc-coord: a transaction behind PgBouncer is atomic after a kill at any step" {
 	add_hook
 	dies_everywhere 1 pooled has_balance
@@ -87,6 +89,7 @@ is_prepared()
 	postgres_is_true 'exists (select from pg_prepared_xacts)'
 }
 
+# bats test_tags=ci
 @test "tpc-coord: recovery spares the client that has inherited the session of a dead coordinator" {
 	local coordinator client
 

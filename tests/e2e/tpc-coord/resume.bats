@@ -96,7 +96,7 @@ killed_at()
 	assert_equal "$(cat applied)" first
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "tpc-coord: an attempt that resolve has aborted never hides the commit of a retry" {
 	local round
 

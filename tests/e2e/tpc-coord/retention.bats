@@ -71,6 +71,7 @@ assert_orphan()
 	assert_output_has "$branch"
 }
 
+# bats test_tags=ci
 @test "tpc-coord: a commit decision outlives compaction; a lost one is not presumed aborted" {
 	tpc-coord run --log log plan
 	compact_log
@@ -92,6 +93,7 @@ assert_orphan()
 	tpc-coord check --log log
 }
 
+# bats test_tags=ci
 @test "tpc-coord: a name is archived by compaction, and does not run again if that is corrupt" {
 	tpc-coord run --log log --id paid plan
 	printf 'one exec:false\n\tx\n' >failing
@@ -123,6 +125,7 @@ assert_orphan()
 	days_later 31 run -66 tpc-coord outcome --log log paid
 }
 
+# bats test_tags=ci
 @test "tpc-coord: an archive file does not expire because it cannot be read" {
 	compile_preload during_read
 	compile_preload fixed_clock
@@ -133,6 +136,7 @@ assert_orphan()
 	tpc-coord outcome --log log paid
 }
 
+# bats test_tags=ci
 @test "tpc-coord: an unreadable archive refuses a name, but is not called damaged" {
 	strace -o trace true 2>/dev/null || skip 'needs ptrace'
 	tpc-coord run --log log --id paid plan
@@ -151,6 +155,7 @@ assert_orphan()
 	(($(find log/0 -name 'archive.*' | wc -l) <= 24)) # one for each MiB
 }
 
+# bats test_tags=ci
 @test "tpc-coord: abort is presumed only during the retention period" {
 	tpc-coord run --log log --keep-for 40d --id x plan
 	branch=$(cat branch)-undecided
@@ -160,6 +165,7 @@ assert_orphan()
 	[ ! -e "state/$branch" ]
 }
 
+# bats test_tags=ci
 @test "tpc-coord: a branch that an operator has dealt with is not committed when it reappears" {
 	HOOK_KILL=commit:one run_tool tpc-coord run --log log --id x plan
 	tpc-coord forget --unfinished --log log x
@@ -167,6 +173,7 @@ assert_orphan()
 	assert_orphan
 }
 
+# bats test_tags=ci
 @test "tpc-coord: recover --every commits a branch that reappears between two passes" {
 	tpc-coord run --log log --id x plan
 	tpc-coord recover --every 0.05 --log log 3>&- &
@@ -176,6 +183,7 @@ assert_orphan()
 	wait_until 60 is_committed
 }
 
+# bats test_tags=ci
 @test "tpc-coord: serve commits a branch that reappears while it runs" {
 	start_serve --log log --every 0.05
 	tpc-coord commit --log log "$(tpc-coord begin --log log plan)"

@@ -153,6 +153,7 @@ assert_blocked()
 	assert_equal "$(pg 'select last_value from attempt')" 2
 }
 
+# bats test_tags=ci
 @test "tpc-coord: a commit in one log outranks a released name in another" {
 	conflicts 1
 	coordinator --id t plan
@@ -170,6 +171,7 @@ assert_blocked()
 	moved 1
 }
 
+# bats test_tags=ci
 @test "tpc-coord: the name stays in use until every branch is rolled back" {
 	pg "create function late() returns trigger language plpgsql as
 			\$\$ begin perform conflict(); return null; end \$\$;
@@ -258,6 +260,7 @@ is_asleep()
 	assert_status 122
 }
 
+# bats test_tags=ci
 @test "tpc-coord --store: another host can use a released name, and then no host can" {
 	start_store paxosd
 	conflicts 1
@@ -317,10 +320,12 @@ survives_kills()
 	[ "$at" -gt "$step" ]
 }
 
+# bats test_tags=ci
 @test "tpc-coord --retries: a name commits at most once, wherever the coordinator is killed" {
 	survives_kills 5
 }
 
+# bats test_tags=ci
 @test "tpc-coord --retries --store: a name commits at most once, wherever it is killed" {
 	start_store paxosd
 	survives_kills 9 --store "$store_url"
@@ -354,6 +359,7 @@ survives_kills()
 	moved 0
 }
 
+# bats test_tags=ci
 @test "tpc-coord --dry-run: recovery rolls back, even if the last agent cannot be asked" {
 	sqlite3 lite.db 'create table note(a)'
 	plan plan hook exec:./hook '' lite sqlite:lite.db 'insert into note values (1);'
@@ -373,6 +379,7 @@ has_prepared()
 	[ -n "$(pg 'select gid from pg_prepared_xacts')" ]
 }
 
+# bats test_tags=ci
 @test "tpc-coord --dry-run: list marks it, and no form of resolve commits it" {
 	plan plan ledger "$pg_address" "$debit" hook exec:./hook ''
 	# shellcheck disable=SC2016 # expanded by the hook

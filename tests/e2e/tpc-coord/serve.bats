@@ -48,6 +48,7 @@ leave_undecided()
 	start_serve --log "$PWD/log" -t 0.1
 }
 
+# bats test_tags=ci
 @test "tpc-coord: serve forgets a pending transaction that a dead process left" {
 	leave_pending
 	start_serve --log "$PWD/log"
@@ -57,6 +58,7 @@ leave_undecided()
 	stop_serve
 }
 
+# bats test_tags=ci
 @test "tpc-coord: serve refuses to forget a transaction that a dead process left undecided" {
 	leave_undecided
 	run_tool tpc-coord forget --unfinished --log log x
@@ -109,6 +111,7 @@ leave_undecided()
 	tpc-coord commit --log log x
 }
 
+# bats test_tags=ci
 @test "tpc-coord: commit reports a transaction that a dead process has committed" {
 	leave_pending
 	start_serve --log "$PWD/log"
@@ -119,6 +122,7 @@ leave_undecided()
 	run -122 tpc-coord exec --log log x one more
 }
 
+# bats test_tags=ci
 @test "tpc-coord: an undecided transaction of a dead process is unknown and accepts no work" {
 	leave_undecided
 	run -120 timeout 30 tpc-coord commit --log log x
@@ -138,6 +142,7 @@ leave_undecided()
 	run -66 tpc-coord commit --log log never
 }
 
+# bats test_tags=ci
 @test "tpc-coord: commit reports an unknown outcome while another process runs the name" {
 	start_serve --log "$PWD/log"
 	HOOK_MEET=3 tpc-coord run --log log --id x plan 3>&- &

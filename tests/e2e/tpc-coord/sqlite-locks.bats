@@ -73,7 +73,7 @@ increment()
 	done
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "tpc-coord: clients of serve and an outside writer lose no update in SQLite" {
 	start_serve --log log
 	for mode in delete wal; do

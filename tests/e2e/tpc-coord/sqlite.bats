@@ -418,7 +418,7 @@ commit_long_ago()
 	exec 8>&-
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "tpc-coord: serve drops a resolve that was interrupted before the decision" {
 	needs_strace
 	commit_long_ago

@@ -2,7 +2,7 @@
 # A store that has lost writes neither repeats a transaction nor tears one apart. The log
 # directories stand for hosts.
 # shellcheck disable=SC2154 # set by run and the helpers
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -139,7 +139,6 @@ check_names()
 	has 6 6 0
 }
 
-# bats test_tags=ci
 @test "store loss: a restored paxosd accepts no new name, but a log still answers" {
 	check_names paxosd
 }
@@ -184,7 +183,6 @@ check_recovery()
 	has 1 1 0
 }
 
-# bats test_tags=ci
 @test "store loss: recovery leaves an undecided transaction of paxosd to the operator" {
 	check_recovery paxosd
 }
@@ -193,7 +191,6 @@ check_recovery()
 	check_recovery postgres
 }
 
-# bats test_tags=ci
 @test "store loss: recovery names a transaction even before it is due for takeover" {
 	any_store_start postgres
 	DIE_BEFORE='PREPARE TRANS' LD_PRELOAD=$PWD/die_at.so \
@@ -206,7 +203,6 @@ check_recovery()
 	assert_stderr_has 'long commit'
 }
 
-# bats test_tags=ci
 @test "store loss: a transaction that only its log knows waits, and can be decided in the store" {
 	any_store_start redis
 	back_up
@@ -221,7 +217,6 @@ check_recovery()
 	has 0 0 0
 }
 
-# bats test_tags=ci
 @test "store loss: recovery applies the decisions that the store or a log still has" {
 	local key
 
@@ -287,7 +282,6 @@ check_write_back()
 	has 5 5 0
 }
 
-# bats test_tags=ci
 @test "store loss: recovery gives committed names back to paxosd, also those of aborted attempts" {
 	check_write_back paxosd
 }
@@ -300,7 +294,6 @@ check_write_back()
 	check_write_back redis
 }
 
-# bats test_tags=ci
 @test "store loss: names come back from the archive, unless they are expired or of another namespace" {
 	any_store_start redis
 	back_up
@@ -326,7 +319,6 @@ check_write_back()
 	assert_stderr_has 'cannot write all names of A/0 back'
 }
 
-# bats test_tags=ci
 @test "store loss: an unfinished commit comes back as the claim of its log, not as a success" {
 	any_store_start redis
 	back_up
@@ -351,7 +343,6 @@ check_write_back()
 	has 1 1 0
 }
 
-# bats test_tags=ci
 @test "store loss: a host without a list of participants writes back, and needs no store otherwise" {
 	any_store_start redis
 	back_up
@@ -368,7 +359,6 @@ check_write_back()
 	has 1 1 0
 }
 
-# bats test_tags=ci
 @test "store loss: recovery names a branch that is newer than the backup, and leaves it prepared" {
 	any_store_start redis
 	back_up
@@ -389,7 +379,6 @@ check_write_back()
 	expect 0 recover --log B
 }
 
-# bats test_tags=ci
 @test "store loss: outcome calls a name unknown only if the store confirms that" {
 	local log name
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # Transfers between PostgreSQL and MariaDB during crashes.
 # shellcheck disable=SC2154 # set by run and by databases.bash
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -52,6 +52,7 @@ refused()
 	done
 }
 
+# bats test_tags=ci
 @test "tpc-coord: a fraction cannot create money in integer columns" {
 	cat >plan <<-END
 		:amount integer
