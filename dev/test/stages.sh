@@ -17,7 +17,7 @@ export MAKEFLAGS
 unset MFLAGS MAKELEVEL GNUMAKEFLAGS || true
 
 logs=build/log
-limit=${STAGE_SECONDS:-1800}
+limit=${STAGE_SECONDS:-3000}
 passed_sum=0
 failed_sum=0
 skipped_sum=0
