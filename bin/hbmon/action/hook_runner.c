@@ -18,6 +18,7 @@
 #include "base/num.h"
 #include "os/fs/trust.h"
 #include "os/log.h"
+#include "process/relay/credentials.h"
 #include "bin/hbmon/action/command_check.h"
 #include "bin/hbmon/control/control.h"
 
@@ -34,7 +35,7 @@ enum {
 /* A running command. */
 struct hook_process {
 	struct action_slot *action; /* NULL if this entry is free */
-	struct buf output;
+	struct output_capture output;
 	uint64_t timeout_ms;
 };
 
@@ -90,19 +91,9 @@ static void build_environment(struct hook_environment *env, const struct action_
 static bool on_output(void *arg, int stream, struct span chunk)
 {
 	struct hook_process *run = arg;
-	struct buf *b = &run->output;
 
 	(void)stream;
-	if (chunk.len > OUTPUT_BYTES_MAX)
-		chunk = span_from(chunk, chunk.len - OUTPUT_BYTES_MAX);
-	if (chunk.len > buf_left(b)) { /* drop the oldest bytes to make room */
-		struct span kept = span_from(buf_span(b), chunk.len - buf_left(b));
-		struct buf rest = BUF_INIT(OUTPUT_BYTES_MAX);
-
-		buf_add(&rest, kept);
-		buf_move(b, &rest);
-	}
-	buf_add(b, chunk);
+	output_capture_add(&run->output, chunk);
 	return true;
 }
 
@@ -126,7 +117,8 @@ static void on_end(void *arg, const struct child_result *result)
 				    peer_state_names[a->event->state], result->code);
 	}
 	run->action = NULL; /* marks the entry as unused */
-	action_finish(a, cause, buf_span(&run->output));
+	credentials_mask_log(&run->output);
+	action_finish(a, cause, buf_span(&run->output.kept));
 }
 
 /* Start the hook for an action, with the event as JSON on its standard input. */
@@ -152,7 +144,7 @@ static int start(void *arg, struct action_slot *a)
 	}
 	while (run->action != NULL)
 		run++; /* the queue's concurrency limit guarantees a free entry */
-	buf_reset(&run->output);
+	output_capture_reset(&run->output);
 	calls.arg = run;
 	build_environment(&env, a, h->control_path);
 	r = child_loop_start(h->context.children, &config, &calls, &task);
@@ -304,7 +296,8 @@ struct hook_runner *hook_runner_new(const struct hook_runner_config *config,
 	h->context = *context;
 	out_open(&h->json, -1);
 	for (size_t i = 0; i < ACTION_QUEUE_RUNNING_MAX; i++)
-		buf_init(&h->runs[i].output, OUTPUT_BYTES_MAX);
+		h->runs[i].output = (struct output_capture){ .kept = BUF_INIT(OUTPUT_BYTES_MAX),
+							     .keeps_end = true };
 	journal_subscribe(context->journal,
 			  &(struct journal_subscriber){ .on_event = skip_without_hook,
 							.on_checkpoint = on_checkpoint,
@@ -324,7 +317,7 @@ void hook_runner_free(struct hook_runner *h)
 	if (h == NULL)
 		return;
 	for (size_t i = 0; i < ACTION_QUEUE_RUNNING_MAX; i++)
-		buf_release(&h->runs[i].output);
+		buf_release(&h->runs[i].output.kept);
 	out_release(&h->json);
 	action_queue_free(h->actions);
 	mem_free(h->command);

@@ -13,12 +13,14 @@
 #include "base/num.h"
 #include "os/fs/trust.h"
 #include "process/child_loop.h"
+#include "process/relay/credentials.h"
 #include "bin/hbmon/notify/wording.h"
 
 #include "base/banned.h"
 
 enum {
 	GRACE_MS = 1000,
+	CAPTURE_BYTES = 4096, /* more than is shown, so that a URL is masked before it is cut */
 	OUTPUT_BYTES = 250,
 	NAME_BYTES = 32
 };
@@ -26,7 +28,7 @@ enum {
 struct command_delivery {
 	struct command_delivery_config config; /* input is the part that remains to be written */
 	struct child_task *task;
-	struct buf output;
+	struct output_capture output;
 };
 
 static void write_input(void *arg)
@@ -38,28 +40,29 @@ static void write_input(void *arg)
 		child_task_end_input(d->task);
 }
 
-/*
- * Keep the last OUTPUT_BYTES of the command's output, with spaces in place of control characters.
- */
-static bool on_output(void *arg, int stream, struct span piece)
+static bool on_output(void *arg, int, struct span piece)
 {
 	struct command_delivery *d = arg;
-	struct buf kept = BUF_INIT(OUTPUT_BYTES);
 
-	(void)stream;
-	piece = wording_tail(piece, OUTPUT_BYTES);
-	buf_add(&kept, wording_tail(buf_span(&d->output), OUTPUT_BYTES - piece.len));
-	for (size_t i = 0; i < piece.len; i++)
-		buf_add_char(&kept, (unsigned char)piece.data[i] < ' ' ? ' ' : piece.data[i]);
-	buf_move(&d->output, &kept);
+	output_capture_add(&d->output, piece);
 	return true;
+}
+
+/* Return the last OUTPUT_BYTES of the output, masked, with spaces in place of control characters. */
+static struct span shown_output(struct output_capture *output)
+{
+	credentials_mask_log(output);
+	for (size_t i = 0; i < output->kept.size; i++)
+		if ((unsigned char)output->kept.data[i] < ' ')
+			output->kept.data[i] = ' ';
+	return span_trim(wording_tail(buf_span(&output->kept), OUTPUT_BYTES));
 }
 
 /* Report the end of the command to the caller, with its output if it has failed, and free d. */
 static void on_end(void *arg, const struct child_result *result)
 {
 	struct command_delivery *d = arg;
-	struct span output = span_trim(buf_span(&d->output));
+	struct span output = shown_output(&d->output);
 	const char *colon = output.len > 0 ? ": " : "";
 	const char *text = output.len > 0 ? output.data : "";
 	const bool is_rejected = false; /* the failure of a command is never final */
@@ -76,7 +79,7 @@ static void on_end(void *arg, const struct child_result *result)
 			      text);
 	has_failed = result->is_late || result->code != 0;
 	d->config.on_done(d->config.arg, has_failed ? &err : NULL, is_rejected);
-	buf_release(&d->output);
+	buf_release(&d->output.kept);
 	mem_free(d);
 }
 
@@ -109,7 +112,7 @@ int command_delivery_start(struct command_delivery **out,
 		variables[i] = (struct child_variable){ names[i], config->message->fields[i] };
 	}
 	d->config = *config;
-	buf_init(&d->output, OUTPUT_BYTES);
+	d->output = (struct output_capture){ .kept = BUF_INIT(CAPTURE_BYTES), .keeps_end = true };
 	r = child_loop_start(config->children, &child, &calls, &d->task);
 	if (r < 0) {
 		mem_free(d);
@@ -125,6 +128,6 @@ void command_delivery_cancel(struct command_delivery *d)
 	if (d == NULL)
 		return;
 	child_task_cancel(d->task);
-	buf_release(&d->output);
+	buf_release(&d->output.kept);
 	mem_free(d);
 }

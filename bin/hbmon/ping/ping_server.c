@@ -16,6 +16,7 @@
 #include "net/http/http_server.h"
 #include "net/tls/tls_credentials.h"
 #include "os/log.h"
+#include "process/relay/credentials.h"
 #include "bin/hbmon/job/job_section.h"
 #include "bin/hbmon/keys/key_files.h"
 #include "bin/hbmon/notify/wording.h"
@@ -152,7 +153,8 @@ static struct span client_host(const struct http_request *request,
 }
 
 /* Find the job that the URL's secret ID belongs to, record its report, and answer the request. */
-static void record(struct ping_server *s, struct http_request *request, const struct ping_url *url)
+static void record(struct ping_server *s, struct http_request *request, const struct ping_url *url,
+		   struct span output)
 {
 	bool needs_post = false;
 	const char *name = ping_ids_find(s->access.ids, url->id, &needs_post);
@@ -161,7 +163,7 @@ static void record(struct ping_server *s, struct http_request *request, const st
 				 .status = url->status,
 				 .host = client_host(request, host),
 				 .run_id = url->run_id,
-				 .output = request->body };
+				 .output = output };
 	uint64_t position = 0;
 
 	if (!admit_method(request, needs_post))
@@ -175,13 +177,27 @@ static void record(struct ping_server *s, struct http_request *request, const st
 	if (!job_tracker_admit_ping(s->config.jobs, ping.name)) {
 		reply(request, 429, "too many reports for this job\n");
 	} else if (url->action == PING_LOG) {
-		log_message(s, name, request->body);
+		log_message(s, name, output);
 		reply(request, 200, "OK");
 	} else if (job_tracker_add_ping(s->config.jobs, &ping, &position)) {
 		reply_when_durable(s, request, position);
 	} else {
 		refuse_unknown(s, request); /* the job is not declared */
 	}
+}
+
+/* The body of a report is the output of a job, which a client such as curl has not masked. */
+static void record_masked(struct ping_server *s, struct http_request *request,
+			  const struct ping_url *url)
+{
+	struct output_capture body = { .kept = BUF_INIT(request->body.len), .keeps_end = true };
+
+	output_capture_add(&body, request->body);
+	if (request->body.len > HEARTBEAT_OUTPUT_BYTES)
+		output_capture_mark_cut(&body);
+	credentials_mask_log(&body);
+	record(s, request, url, buf_span(&body.kept));
+	buf_release(&body.kept);
 }
 
 static void on_request(void *arg, struct http_request *request)
@@ -202,7 +218,7 @@ static void on_request(void *arg, struct http_request *request)
 	else if (r < 0) /* the path is not that of a ping */
 		refuse_unknown(s, request);
 	else
-		record(s, request, &url);
+		record_masked(s, request, &url);
 }
 
 static void release_access(struct ping_access *a)

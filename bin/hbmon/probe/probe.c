@@ -20,6 +20,7 @@
 #include "os/clock.h"
 #include "os/fs/trust.h"
 #include "process/child_loop.h"
+#include "process/relay/credentials.h"
 #include "bin/hbmon/action/command_check.h"
 #include "bin/hbmon/notify/wording.h"
 #include "bin/hbmon/probe/probe_chain.h"
@@ -81,7 +82,7 @@ struct probe {
 	struct watchdog_entry *watched; /* or NULL */
 	struct probe_result start_failure; /* why the command was not started */
 	struct probe_result login_result;
-	struct buf output;
+	struct output_capture output;
 	struct probe_result waiting_result; /* a failure that waits for the canary */
 	uint64_t waiting_since_us; /* when it began to wait, or 0 */
 };
@@ -262,7 +263,7 @@ static void free_check(struct probe *p)
 	watchdog_remove(p->watched);
 	loop_timer_free(p->timer);
 	probe_spec_release(p->spec);
-	buf_release(&p->output);
+	buf_release(&p->output.kept);
 	mem_free(p);
 }
 
@@ -417,10 +418,9 @@ static bool report_survivor(const struct probe *p, struct probe_result *result)
 static bool on_output(void *arg, int stream, struct span piece)
 {
 	struct probe *p = arg;
-	size_t left = buf_left(&p->output);
 
 	(void)stream;
-	buf_add(&p->output, span_of(piece.data, piece.len < left ? piece.len : left));
+	output_capture_add(&p->output, piece);
 	return true;
 }
 
@@ -429,7 +429,7 @@ static void on_command_end(void *arg, const struct child_result *end)
 {
 	struct probe *p = arg;
 	struct probe_result result = { .outcome = PROBE_PASSED };
-	struct span first_line = buf_span(&p->output);
+	struct span first_line;
 	char time[NUM_TEXT_BYTES];
 
 	add_survivors(p);
@@ -438,6 +438,8 @@ static void on_command_end(void *arg, const struct child_result *end)
 		free_check(p); /* the check has been cancelled */
 		return;
 	}
+	credentials_mask_log(&p->output);
+	first_line = buf_span(&p->output.kept);
 	first_line.len = span_find(first_line, '\n');
 	first_line.len = span_find(first_line, '|'); /* omit Nagios performance data */
 	first_line = wording_head(span_trim(first_line), sizeof(result.detail.text) - 1);
@@ -486,7 +488,7 @@ static bool start_command(struct probe *p)
 		command.pid_out = &p->watched->pid;
 		command.streams[STDERR_FILENO] = CHILD_PIPE;
 	}
-	buf_reset(&p->output);
+	output_capture_reset(&p->output);
 	command.shell = text = command_check_guard_negation(p->spec->command);
 	error = trust_check_command(p->spec->command, NULL, NULL);
 	if (error == 0)
@@ -609,7 +611,7 @@ struct probe *probe_start(struct probe_runner *r, struct probe_spec *spec, probe
 			     .spec = probe_spec_retain(spec),
 			     .on_done = on_done,
 			     .arg = arg,
-			     .output = BUF_INIT(OUTPUT_BYTES) };
+			     .output.kept = BUF_INIT(OUTPUT_BYTES) };
 	p->timer = loop_timer_new(r->loop, on_end, p);
 	LIST_PUSH(&r->checks, p);
 	if (r->tick_ms == UINT64_MAX)

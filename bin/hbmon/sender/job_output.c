@@ -14,6 +14,7 @@
 #include "codec/protocol/heartbeat.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "process/relay/credentials.h"
 #include "process/relay/output_relay.h"
 
 #include "base/banned.h"
@@ -143,10 +144,12 @@ void job_output_append(struct job_output *o, struct span text)
 	output_capture_add(&o->tail, text);
 }
 
-struct span job_output_tail(const struct job_output *o)
+struct span job_output_tail(struct job_output *o)
 {
-	struct span tail = buf_span(&o->tail.kept);
+	struct span tail;
 
+	credentials_mask_log(&o->tail);
+	tail = buf_span(&o->tail.kept);
 	while (output_capture_is_cut(&o->tail) && tail.len > 0 &&
 	       ((uint8_t)tail.data[0] & 0xc0) == 0x80)
 		tail = span_from(tail, 1);

@@ -35,8 +35,11 @@ int job_output_close(struct job_output *o);
 /* Append text to the tail without forwarding it. */
 void job_output_append(struct job_output *o, struct span text);
 
-/* Return the last HEARTBEAT_OUTPUT_BYTES, without a leading partial UTF-8 character. */
-struct span job_output_tail(const struct job_output *o);
+/*
+ * Return the last HEARTBEAT_OUTPUT_BYTES, with credentials masked, and without a leading partial
+ * UTF-8 character. o is closed.
+ */
+struct span job_output_tail(struct job_output *o);
 
 /* Free o, which is closed. */
 void job_output_free(struct job_output *o);

@@ -183,3 +183,14 @@ bool credentials_mask(const struct output_capture *capture, enum capture_kind ki
 		redact_log(out);
 	return !span_equal(buf_span(out), text);
 }
+
+void credentials_mask_log(struct output_capture *log)
+{
+	struct buf masked = BUF_INIT(log->kept.size + buf_left(&log->kept));
+
+	if (credentials_mask(log, CAPTURE_LOG, &masked)) {
+		log->total -= log->kept.size - masked.size; /* a password may have become shorter */
+		buf_move(&log->kept, &masked);
+	}
+	buf_release(&masked);
+}

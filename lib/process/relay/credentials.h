@@ -1,6 +1,6 @@
 /*
  * Recognizes the environment variables that hold credentials, and removes their values from the
- * output that `once` stores. A command prints such a value by accident, as under `set -x`.
+ * output that a tool stores or reports. A command prints such a value by accident, as under set -x.
  */
 #ifndef PROCESS_RELAY_CREDENTIALS_H
 #define PROCESS_RELAY_CREDENTIALS_H
@@ -30,5 +30,8 @@ enum capture_kind : uint8_t {
  */
 bool credentials_mask(const struct output_capture *capture, enum capture_kind kind,
 		      struct buf *out);
+
+/* Mask a finished log in place. */
+void credentials_mask_log(struct output_capture *log);
 
 #endif
