@@ -108,7 +108,7 @@ static void extend_lineage(void)
 		parents = "";
 	(void)snprintf(trace.lineage, sizeof(trace.lineage), "%s%s%d", parents,
 		       parents[0] == '\0' ? "" : "/", (int)getpid());
-	(void)unsetenv(PARENT_VARIABLE); /* it must move to the end; see supervisor_hide_argv */
+	(void)unsetenv(PARENT_VARIABLE); /* it must move to the end; see own_argv_erase */
 	(void)setenv(PARENT_VARIABLE, trace.lineage, 1); /* a failure only shortens a prefix */
 }
 

@@ -55,7 +55,7 @@ static void forward_due(void *arg)
 
 	for (int number = 1; number < NSIG; number++) {
 		if (received.is_due[number] && f->command != NULL)
-			child_task_signal(f->command, number);
+			child_task_forward(f->command, number, /* is_from_terminal */ false);
 		received.is_due[number] = 0;
 	}
 }
@@ -80,6 +80,8 @@ static void catch_signal(struct signal_forward *f, int number)
 	received.loop_handler = action.sa_handler;
 	action.sa_sigaction = on_signal;
 	action.sa_flags |= SA_SIGINFO;
+	sigfillset(
+		&action.sa_mask); /* a later signal must not overtake one that awaits the witness */
 	(void)sigaction(number, &action, NULL);
 }
 

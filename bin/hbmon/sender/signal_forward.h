@@ -5,7 +5,8 @@
  *
  * A signal from the terminal is normally not forwarded, because the terminal sends it to the
  * command too. It is forwarded if the command has left hbmon's process group, or if it is a hangup
- * that only hbmon has received, as the session leader.
+ * that only hbmon has received, as the session leader. Nor is a termination signal forwarded that
+ * the command's witness gets too (process/signal_witness.h).
  */
 #ifndef HBMON_SENDER_SIGNAL_FORWARD_H
 #define HBMON_SENDER_SIGNAL_FORWARD_H

@@ -179,7 +179,7 @@ static enum exit_code start_command(struct run_context *r, char *const *argv)
 {
 	char log_pipe[OUTPUT_PIPE_VARIABLE_BYTES];
 	struct child_variable variables[2] = {};
-	struct child_config command = { .argv = argv, .variables = variables };
+	struct child_config command = { .argv = argv, .variables = variables, .has_witness = true };
 	struct child_callbacks calls = { .on_end = on_command_end, .arg = r };
 	struct err err;
 	int error;
@@ -267,7 +267,8 @@ static void run_job(struct run_context *job, const char *spool, char *const *arg
 /* Run the command although no monitor can be told. The monitors will find the job missed. */
 static enum exit_code run_unmonitored(char *const *argv)
 {
-	struct child_run command = { .command.argv = argv, .is_wrapped = true };
+	struct child_run command = { .command = { .argv = argv, .has_witness = true },
+				     .is_wrapped = true };
 	struct child_result result;
 	struct err err;
 	int error = child_run(&command, &result);

@@ -184,7 +184,7 @@ static void on_command_end(void *arg, const struct child_result *result)
 
 static void start_command(struct send_context *s, char *const *argv)
 {
-	struct child_config command = { .argv = argv };
+	struct child_config command = { .argv = argv, .has_witness = true };
 	struct child_callbacks calls = { .on_end = on_command_end, .arg = s };
 	struct err err;
 	int r;

@@ -57,7 +57,7 @@ static char *portable_url(const char *url, bool keeps_passwords)
 	return copy;
 }
 
-/* Remove the variable first, so that it moves to the end; see supervisor_hide_argv. */
+/* Remove the variable first, so that it moves to the end; see own_argv_erase. */
 static void set_variable(const char *name, const char *value)
 {
 	(void)unsetenv(name); /* fails only for an invalid name */

@@ -86,10 +86,12 @@ static void pass_signals(struct run_context *r)
 			note_termination(r, number, is_from_terminal);
 		if (r->supervisor == NULL)
 			continue;
-		if (!is_termination || r->run->lasting == NULL)
+		if (!is_termination || r->run->lasting == NULL) {
 			supervisor_signal(r->supervisor, number, is_from_terminal);
-		else if (is_first)
+		} else if (is_first) {
+			supervisor_note_signal(r->supervisor);
 			expire_now(r);
+		}
 	}
 }
 

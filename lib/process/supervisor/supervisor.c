@@ -299,6 +299,11 @@ void supervisor_signal(struct supervisor *s, int number, bool is_from_terminal)
 		      (unsigned char)(number | (is_from_terminal ? SUPERVISOR_FROM_TERMINAL : 0)));
 }
 
+void supervisor_note_signal(struct supervisor *s)
+{
+	s->channels.page->awaits_witness = true;
+}
+
 const char *supervisor_awaited_names(struct supervisor *s)
 {
 	bool has_news = s->channels.page->is_awaiting && !s->has_named_awaited;

@@ -189,12 +189,19 @@ void supervisor_drop_streams(void);
 
 /*
  * Forward a signal to the command. is_from_terminal means that the terminal has sent the signal to
- * the whole process group, so it is forwarded only if the command has left that group.
+ * the whole process group. A signal that has reached that group, by this argument or by
+ * process/signal_witness.h, is forwarded only to processes that have left the group.
  *
  * If the command has already exited, a termination signal is instead sent as SIGTERM to the
  * background processes that the supervisor is waiting for.
  */
 void supervisor_signal(struct supervisor *s, int number, bool is_from_terminal);
+
+/*
+ * Announce that the deadline is about to be moved forward because of a termination signal. The
+ * command then gets no SIGTERM if that is being sent to all processes. For a lasting supervisor.
+ */
+void supervisor_note_signal(struct supervisor *s);
 
 /*
  * Return the names of the background processes that the supervisor is still waiting for one second

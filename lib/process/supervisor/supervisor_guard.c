@@ -13,8 +13,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <string.h>
-#include <sys/auxv.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
@@ -26,20 +24,11 @@
 #include "os/fd.h"
 #include "os/log.h"
 #include "process/descendants.h"
+#include "process/own_argv.h"
 #include "process/reap.h"
 #include "process/supervisor/supervisor_shared.h"
 
 #include "base/banned.h"
-
-/* The kernel places the argument strings directly before the environment strings. */
-void supervisor_hide_argv(const char *end)
-{
-	char *words = program_invocation_name;
-
-	/* After setenv in an empty environment, environ[0] is not one of those strings. */
-	if ((uintptr_t)end > (uintptr_t)words && (uintptr_t)end < getauxval(AT_EXECFN))
-		memset(words, 0, (size_t)(end - words));
-}
 
 void supervisor_note_interrupt(struct supervisor_page *page)
 {
@@ -102,13 +91,13 @@ static uint64_t kill_ms(const struct supervisor_channels *channels, uint64_t own
 }
 
 /* Return whether the parent is alive. Resume it if it is stopped, so it can report the exit. */
-static bool has_parent(int children)
+static bool has_parent(struct supervisor_page *page, int children)
 {
 	struct signalfd_siginfo sign;
 	siginfo_t info = { .si_pid = 0 };
 
 	while (fd_read(children, &sign, sizeof(sign)) > 0)
-		; /* waitid provides the details */
+		signal_witness_note(&page->witness, (int)sign.ssi_signo);
 	if (waitid(P_ALL, 0, &info, WEXITED | WSTOPPED | WNOHANG) < 0)
 		return false;
 	if (info.si_pid == 0)
@@ -128,7 +117,7 @@ static void watch(const struct supervisor_channels *channels, int children)
 				{ .fd = children, .events = POLLIN } };
 	uint64_t owner_died_ms = 0;
 
-	while (has_parent(children)) {
+	while (has_parent(channels->page, children)) {
 		(void)poll(fds, 2, wait_ms(kill_ms(channels, owner_died_ms)));
 		if (fds[0].revents != 0) { /* the owner has died, which starts the grace period */
 			fds[0].fd = -1;
@@ -198,7 +187,7 @@ void supervisor_guard(const struct supervisor_channels *channels)
 		channels->page->error = errno;
 		channels->page->state = SUPERVISOR_STATE_ENDED;
 	}
-	supervisor_hide_argv(environ[0]); /* so that `pkill -f COMMAND` spares the guard */
+	own_argv_erase(environ[0]); /* so that `pkill -f COMMAND` spares the guard */
 	(void)setsid(); /* cannot fail: this process is not a group leader */
 	/* Let the command alone close its input and output. kill_command needs standard error. */
 	for (int fd = STDIN_FILENO; fd <= STDOUT_FILENO; fd++)
@@ -206,6 +195,8 @@ void supervisor_guard(const struct supervisor_channels *channels)
 	fd_close_others((int[]){ channels->control[0], channels->config.liveness_fd,
 				 channels->config.kept_fd },
 			3);
+	if (channels->config.is_lasting)
+		signal_witness_add_signals(&child);
 	children = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
 	log_redirect(NULL, NULL); /* the owner's sink may use the closed descriptors */
 	watch(channels, children);

@@ -29,6 +29,7 @@
 #include "os/fd.h"
 #include "process/child.h"
 #include "process/descendants.h"
+#include "process/own_argv.h"
 #include "process/packet.h"
 #include "process/supervisor/daemons.h"
 #include "process/supervisor/shelter.h"
@@ -57,8 +58,10 @@ struct parent {
 	bool has_no_children;
 	bool is_owner_alive; /* the control pipe is still open */
 	bool is_terminating; /* SIGTERM was sent to all descendants */
+	bool has_terminated_awaited; /* SIGTERM was sent to the awaited leftovers */
 	bool is_command_terminating; /* SIGTERM, SIGINT or SIGQUIT was sent to it */
 	bool was_forwarded[NSIG]; /* forwarded signals, by number */
+	int shared_signal; /* the owner's last termination signal if the group got it too, or 0 */
 	uint64_t term_ms, kill_ms; /* local deadlines, in addition to those in the page */
 	uint64_t ended_ms; /* when the command exited, or 0 */
 	uint64_t next_scan_ms, pause_ms; /* next scan for leftovers; UINT64_MAX: never */
@@ -75,17 +78,26 @@ static uint64_t earlier(uint64_t a, uint64_t b)
 	return a < b ? a : b;
 }
 
-/* Begin to note the daemons, and to wake as soon as the process group gets a termination signal. */
-static void watch_daemons(struct parent *p)
+static void read_signals(void *arg);
+
+/*
+ * Begin to wake as soon as the process group gets a termination signal, and to note the daemons.
+ * A signal that is already pending may have come before the command existed.
+ */
+static void watch_signals(struct parent *p)
 {
 	sigset_t signals;
 
-	sigemptyset(&signals);
-	for (int number = 1; number < NSIG; number++)
-		if (number == SIGCHLD || child_signal_kind(number) == CHILD_SIGNAL_TERMINATION)
-			sigaddset(&signals, number);
-	(void)signalfd(p->children, &signals, 0); /* changing the mask cannot fail */
-	p->next_daemons_ms = clock_now_ms() + DAEMONS_MS;
+	if (p->leftovers == SUPERVISOR_LEAVE_DAEMONS)
+		p->next_daemons_ms = clock_now_ms() + DAEMONS_MS;
+	if (!p->channels->config.is_lasting) {
+		sigemptyset(&signals);
+		sigaddset(&signals, SIGCHLD);
+		signal_witness_add_signals(&signals);
+		(void)signalfd(p->children, &signals, 0); /* changing the mask cannot fail */
+		read_signals(p);
+	}
+	signal_witness_reset(&p->page->witness);
 }
 
 /* In the vfork child of a lasting supervisor, apply an order. Return 0 or a positive errno. */
@@ -157,8 +169,7 @@ static void spawn(struct parent *p, char *const *argv, const struct process_pack
 	}
 	p->page->command = p->command;
 	p->session = order != NULL ? p->command : getsid(0);
-	if (p->leftovers == SUPERVISOR_LEAVE_DAEMONS)
-		watch_daemons(p);
+	watch_signals(p);
 }
 
 /* Do not hold the standard streams open after the command has closed them. */
@@ -178,7 +189,7 @@ static void start_only(struct parent *p)
 	const char *first_variable = environ[0]; /* the child changes our environment too */
 
 	spawn(p, channels->config.argv, NULL);
-	supervisor_hide_argv(first_variable);
+	own_argv_erase(first_variable);
 	drop_streams();
 	fd_close_others((int[]){ channels->control[0], channels->status_pipe[1], p->children,
 				 channels->config.liveness_fd, channels->config.kept_fd },
@@ -280,8 +291,9 @@ static void note_workers(struct parent *p)
 }
 
 /* Empty the signalfd, and note the signals to the process group. The caller must then reap. */
-static void read_signals(struct parent *p)
+static void read_signals(void *arg)
 {
+	struct parent *p = arg;
 	struct signalfd_siginfo info;
 
 	while (fd_read(p->children, &info, sizeof(info)) > 0) {
@@ -289,12 +301,58 @@ static void read_signals(struct parent *p)
 
 		if (number == SIGCHLD)
 			continue; /* waitpid provides the details */
+		signal_witness_note(&p->page->witness, number);
+		if (number == SIGINT)
+			p->page->is_interrupted = true;
+		if (p->channels->config.leftovers != SUPERVISOR_LEAVE_DAEMONS)
+			continue;
 		note_workers(p);
 		p->is_forward_due[number] = true;
 		p->is_command_terminating |= always_terminates(number);
-		if (number == SIGINT)
-			p->page->is_interrupted = true;
 	}
+}
+
+/*
+ * Return whether a descendant has got a termination signal from another sender, and may be handling
+ * it. A signal that it ignores does not count; a background job ignores SIGINT, for example.
+ */
+static bool has_own_signal(const struct parent *p, const struct descendant *process)
+{
+	/* The command's trap may have taken long since then. A deadline is a new request, though. */
+	const int earlier_signal = p->page->has_expired ? 0 : p->shared_signal;
+
+	if (!p->channels->config.is_lasting && process->group != (uint64_t)getpgrp())
+		return false; /* the witness cannot tell */
+	for (int number = 1; number <= SIGTERM; number++) {
+		if (descendants_ignores(process, number))
+			continue;
+		if (number == earlier_signal || signal_witness_has_seen(&p->page->witness, number))
+			return true;
+	}
+	return false;
+}
+
+static void terminate_process(const struct parent *p, const struct descendant *process)
+{
+	if (!has_own_signal(p, process))
+		(void)kill((pid_t)process->pid, SIGTERM); /* it may have exited */
+	(void)kill((pid_t)process->pid, SIGCONT); /* a stopped process would never exit */
+}
+
+/* Terminate all descendants, and return their count. */
+static size_t terminate_all(struct parent *p)
+{
+	struct descendant *all;
+	size_t count;
+
+	/* A signal to all processes may have ended the command before the guard has noted it. */
+	if (p->channels->config.is_lasting && (p->page->awaits_witness || is_pending(SIGTERM)))
+		(void)signal_witness_await(&p->page->witness, SIGTERM, nullptr, nullptr);
+	all = descendants_find(p->scope, &count);
+	for (size_t i = 0; i < count; i++)
+		terminate_process(p, &all[i]);
+	mem_free(all);
+	return count;
 }
 
 /* Return the descendants, with those that must be waited for in front, and count both. */
@@ -324,12 +382,12 @@ static void terminate_awaited(struct parent *p)
 	size_t awaited_count, count, worker_count = 0;
 	struct descendant *all;
 
+	p->has_terminated_awaited = true;
 	p->awaits_workers = p->channels->config.leftovers == SUPERVISOR_LEAVE_DAEMONS;
 	p->next_daemons_ms = UINT64_MAX; /* a further signal spares the same processes */
 	all = find_awaited(p, &awaited_count, &count);
 	for (size_t i = 0; i < awaited_count; i++) {
-		(void)kill((pid_t)all[i].pid, SIGTERM); /* it may have exited */
-		(void)kill((pid_t)all[i].pid, SIGCONT); /* a stopped process would never exit */
+		terminate_process(p, &all[i]);
 		if (p->awaits_workers && all[i].session != (uint64_t)p->session)
 			all[worker_count++] = all[i];
 	}
@@ -450,9 +508,9 @@ static void end_command(struct parent *p, int status)
 		bool was_cut_short = was_terminated || WIFSIGNALED(status);
 
 		schedule_termination(p, was_cut_short ? 0 : p->channels->config.grace_ms);
-	} else {
-		p->next_scan_ms = p->ended_ms; /* may_exit scans for leftovers at once */
+		return;
 	}
+	p->next_scan_ms = p->ended_ms; /* may_exit scans for leftovers at once */
 	/* The leftovers of a terminated command get no time to finish their work. */
 	if (was_terminated && p->leftovers != SUPERVISOR_LEAVE)
 		terminate_awaited(p);
@@ -483,6 +541,11 @@ static void reap_children(struct parent *p)
  */
 static void forward_signal(struct parent *p, int number, bool is_from_terminal)
 {
+	const bool is_witnessed = signal_witness_await(&p->page->witness, number, read_signals, p);
+	const bool is_shared = is_witnessed || is_from_terminal;
+
+	if (child_signal_kind(number) == CHILD_SIGNAL_TERMINATION)
+		p->shared_signal = is_witnessed ? number : 0;
 	/*
 	 * The first SIGINT may have reached the command through its process group before the exit.
 	 * A further one after the exit has not, so the command's status is no answer to it.
@@ -498,9 +561,11 @@ static void forward_signal(struct parent *p, int number, bool is_from_terminal)
 	p->is_forward_due[number] = false;
 	if (p->command > 0) {
 		p->is_command_terminating |= always_terminates(number);
-		if (!is_from_terminal || getpgid(p->command) != getpgrp()) /* as in child_forward */
+		if (!is_shared || getpgid(p->command) != getpgrp()) /* as in child_forward */
 			(void)kill(p->command, number); /* not reaped, so the ID is still valid */
 	} else if (p->ended_ms != 0 && child_signal_kind(number) != CHILD_SIGNAL_CONTROL) {
+		if (is_witnessed && (p->is_terminating || p->has_terminated_awaited))
+			return; /* this signal has ended the command, and so the leftovers too */
 		terminate_awaited(p);
 	}
 }
@@ -566,14 +631,12 @@ static uint64_t enforce(struct parent *p)
 		return now_ms; /* let the main loop see at once that no child is left */
 	}
 	if (now_ms >= term_ms && !p->is_terminating) {
-		size_t count = descendants_signal(p->scope, SIGTERM);
+		size_t count = terminate_all(p);
 
 		p->is_terminating = true;
 		p->page->was_signaled = true;
 		/* If the command has already exited, these processes are its leftovers. */
 		p->page->left = p->command == 0 ? (unsigned)count : 0;
-		/* Resume stopped processes, so that they receive the SIGTERM. */
-		(void)descendants_signal(p->scope, SIGCONT);
 	}
 	if (p->is_terminating)
 		return kill_ms;
@@ -665,7 +728,7 @@ static void stay(struct parent *p)
 /* A lasting parent keeps its descriptors, because each command inherits those of the caller. */
 static void become_lasting(const struct supervisor_channels *channels)
 {
-	supervisor_hide_argv(environ[0]);
+	own_argv_erase(environ[0]);
 	drop_streams();
 	fd_release(channels->orders[1]);
 	environ = copy_environment(); /* putenv may free an array that the C library has made */

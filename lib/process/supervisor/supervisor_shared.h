@@ -10,6 +10,7 @@
 #include <stdatomic.h>
 #include <stdint.h>
 
+#include "process/signal_witness.h"
 #include "process/supervisor/supervisor.h"
 
 #define SUPERVISOR_PARENT_NAME "lease-parent"
@@ -50,6 +51,12 @@ struct supervisor_page {
 	char variables[SUPERVISOR_VARIABLES_BYTES]; /* "A=1\0B=2\0\0" */
 	_Atomic bool is_interrupted; /* see supervisor_note_interrupt */
 	bool has_answered_interrupt; /* see supervisor_result */
+	/*
+	 * The witness is the parent. A lasting supervisor's command has its own session, which only
+	 * a signal to all processes reaches, so the witness is then the guard, which has one too.
+	 */
+	struct signal_witness witness;
+	_Atomic bool awaits_witness; /* see supervisor_note_signal */
 };
 
 struct supervisor_channels {
@@ -61,12 +68,6 @@ struct supervisor_channels {
 	int orders[2]; /* owner to parent, for supervisor_run_next; -1 without is_lasting */
 	int command_line_fd; /* the number of line[0] in the command */
 };
-
-/*
- * Erase this process's command line, which is a copy of the owner's, so that `pkill -f COMMAND`
- * does not kill the guard and the parent. end is the owner's environ[0].
- */
-void supervisor_hide_argv(const char *end);
 
 /*
  * Set is_late if the deadline has passed, and the command has exited without a signal from the
