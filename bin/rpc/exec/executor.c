@@ -388,6 +388,7 @@ static int start_process(struct command *c, uint64_t now_ms)
 				       .has_session = true,
 				       .awaits_survivors = true,
 				       .awaits_output = true,
+				       .ends_leftovers = c->key == NULL, /* else the runner does */
 				       .timeout_ms = left_ms,
 				       .grace_ms = EXECUTOR_GRACE_MS };
 	struct child_callbacks calls = {

@@ -499,6 +499,7 @@ static void run_command(struct runner *runner, char **argv, struct watchdog_entr
 					.has_session = true,
 					.awaits_output = true,
 					.awaits_survivors = true,
+					.ends_leftovers = true,
 					.parent_death_signal = SIGTERM,
 					.pid_out = &watched->pid,
 					.timeout_ms = runner->timeout_ms,

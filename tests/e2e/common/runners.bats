@@ -11,19 +11,20 @@ load ../../lib/any_store
 # A cell has the tool's status, and what has become of a process that the command has started. The
 # function try_ROW explains a row. A batch has status 1 for any failure, and 120 for any crash.
 TABLE='
-mishap         once       step       each       try        dlock      run
-killed         120,ended  120,ended  120,ended  137,ended  137,left   137,left
-failed_daemon  7,left     7,left     1,left     7,left     7,left     7,left
-failed_job     7,awaited  7,awaited  1,awaited  7,awaited  7,awaited  7,left
-done_job       0,left     0,left     0,left     0,left     0,awaited  0,left
-tool_killed    137,ended  137,ended  137,ended  137,ended  137,ended  137,left
-terminated     143,ended  143,ended  143,ended  143,ended  0,ended    143,left
-shutdown       143        143        143        143        0          143
-control        0          0          0          0          0          0
-closed_reader  0          0          0          141        141        141
-frozen_store   ended      ended      ended      ended      ended      -
+mishap         once       step       each       try        dlock        run       rpc
+killed         120,ended  120,ended  120,ended  137,ended  137,left     137,left  137,left
+killed_job     120,ended  120,ended  120,ended  137,ended  137,awaited  137,left  137,ended
+failed_daemon  7,left     7,left     1,left     7,left     7,left       7,left    7,left
+failed_job     7,awaited  7,awaited  1,awaited  7,awaited  7,awaited    7,left    7,left
+done_job       0,left     0,left     0,left     0,left     0,awaited    0,left    0,left
+tool_killed    137,ended  137,ended  137,ended  137,ended  137,ended    137,left  137,left
+terminated     143,ended  143,ended  143,ended  143,ended  0,ended      143,left  143,ended
+shutdown       143        143        143        143        0            143       143
+control        0          0          0          0          0            0         138
+closed_reader  0          0          74         141        141          141       141
+frozen_store   ended      ended      ended      ended      ended        -         -
 '
-VERBS='once step each try dlock run'
+VERBS='once step each try dlock run rpc'
 
 teardown()
 {
@@ -36,6 +37,15 @@ teardown()
 has_exited()
 {
 	! grep -qs '^State:.[^Z]' "/proc/$1/status"
+}
+
+# For rpc, the tool is the client of this server.
+start_rpc_server()
+{
+	mkfifo ready
+	STATE_DIRECTORY=$PWD/state rpc serve --listen unix:socket -m 'work=sh ./command' \
+		--ready-fd 9 9>ready 2>server.log 3>&- 4>&- &
+	read -r _ <ready
 }
 
 # start SCRIPT [OPTION...]: run SCRIPT under $verb in the background, and set `tool`. In SCRIPT,
@@ -54,10 +64,12 @@ start()
 	try) call=(once try --retries 1 --retry-on 9 "${@:2}") ;;
 	dlock) call=(dlock "${@:2}" name) ;;
 	run) call=(hbmon run -n job --to 127.0.0.1:1 --spool spool --retry-for 0) ;;
+	rpc) start_rpc_server && call=(rpc call unix:socket work) ;;
 	esac
+	[ "$verb" = rpc ] || call+=(-- sh ./command)
 	[ "$verb" != each ] || echo item >stdin
 	touch stdin
-	env --default-signal "${call[@]}" -- sh ./command <stdin >stdout 2>stderr 3>&- 4>&- &
+	env --default-signal "${call[@]}" <stdin >stdout 2>stderr 3>&- 4>&- &
 	tool=$!
 }
 
@@ -96,6 +108,12 @@ try_killed()
 	finish_with_worker
 }
 
+try_killed_job()
+{
+	start "$JOB; kill -KILL \$\$"
+	finish_with_worker
+}
+
 try_failed_daemon()
 {
 	start "$DAEMON; exit 7"
@@ -119,7 +137,7 @@ try_tool_killed()
 	start "$DAEMON; touch started; hold"
 	wait_until 60 test -e started
 	kill -KILL "$tool"
-	[ "$verb" = run ] || wait_until 60 has_exited "$(<worker.pid)"
+	[[ $verb = run || $verb = rpc ]] || wait_until 60 has_exited "$(<worker.pid)"
 	finish_with_worker
 }
 
@@ -129,6 +147,7 @@ try_terminated()
 	start "trap 'exit 0' TERM; $JOB; touch started; hold"
 	wait_until 60 test -e started
 	kill -TERM "$tool"
+	[ "$verb" != rpc ] || wait_until 60 has_exited "$(<worker.pid)" # the server reacts later
 	finish_with_worker
 }
 
@@ -200,7 +219,7 @@ check_rows()
 
 # bats test_tags=slow,ci
 @test "runners: the command exits, and leaves a process" {
-	check_rows failed_daemon failed_job done_job
+	check_rows killed_job failed_daemon failed_job done_job
 }
 
 # bats test_tags=slow,ci
@@ -251,5 +270,5 @@ check_rows()
 		wait_until 30 has_exited "$(<command.pid)" && cells+=(ended) || cells+=(running)
 	done
 	any_store_signal CONT
-	row_is frozen_store "${cells[@]}" -
+	row_is frozen_store "${cells[@]}" - -
 }
