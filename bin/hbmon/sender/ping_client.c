@@ -24,11 +24,13 @@
 
 #include "base/banned.h"
 
-static constexpr uint64_t FINISH_MS = 5000; /* the longest delay after the job's end */
-static constexpr uint64_t LATE_START_MS = 2000; /* the part of it that the start may use */
+static constexpr uint64_t FINISH_MS = 30000; /* the longest delay after the job's end */
+static constexpr uint64_t HURRIED_MS = 5000; /* after a signal; docker stop waits 10 s */
+static constexpr uint64_t LATE_START_MS = 2000; /* the part of either that the start may use */
 static constexpr uint64_t START_TIMEOUT_MS = 10000; /* of one attempt, while the job runs */
 static constexpr uint64_t RETRY_MS = 400; /* the first backoff */
-static constexpr unsigned ATTEMPTS_MAX = 3;
+static constexpr uint64_t RETRY_MS_MAX = 4000;
+static constexpr unsigned START_ATTEMPTS_MAX = 3;
 
 enum report : uint8_t {
 	REPORT_START,
@@ -40,7 +42,7 @@ struct ping_client {
 	struct loop *loop;
 	struct http_loop *http; /* NULL if it could not be created */
 	struct http_exchange *exchange; /* NULL between requests */
-	struct loop_timer *timer; /* starts the next attempt, or gives up on a late start */
+	struct loop_timer *timer; /* starts the next attempt, or gives up on a late request */
 	const char *url;
 	char run_id[PING_IDS_UUID_BYTES + 1]; /* joins the end of a run to its start */
 	enum report report; /* the one that is being sent, or is next */
@@ -158,12 +160,14 @@ static void on_answer(void *arg, const struct http_answer *answer)
 {
 	struct ping_client *c = arg;
 	const bool is_temporary = judge(answer, buf_span(&c->response), &c->failures[c->report]);
-	const uint64_t retry_ms = clock_now_ms() + backoff_ms(RETRY_MS, FINISH_MS, c->attempts - 1);
-	const bool has_time =
-		!c->has_job_ended || (c->report == REPORT_END && retry_ms < c->deadline_ms);
+	const uint64_t retry_ms =
+		clock_now_ms() + backoff_ms(RETRY_MS, RETRY_MS_MAX, c->attempts - 1);
+	const bool may_retry = c->report == REPORT_END
+				       ? retry_ms < c->deadline_ms
+				       : !c->has_job_ended && c->attempts < START_ATTEMPTS_MAX;
 
 	c->exchange = NULL;
-	if (is_temporary && has_time && c->attempts < ATTEMPTS_MAX)
+	if (is_temporary && may_retry)
 		loop_timer_set(c->timer, retry_ms);
 	else
 		advance(c);
@@ -201,7 +205,7 @@ static void on_timer(void *arg)
 {
 	struct ping_client *c = arg;
 
-	if (c->exchange != NULL) /* the start has used up its share of the time */
+	if (c->exchange != NULL) /* the request has used up its share of the time */
 		http_loop_expire(c->http, c->exchange);
 	else
 		send_report(c);
@@ -239,6 +243,18 @@ void ping_client_finish(struct ping_client *c, uint8_t status, struct span outpu
 		advance(c); /* it is too late for another attempt */
 	else
 		loop_timer_set(c->timer, c->report == REPORT_START ? now_ms + LATE_START_MS : 0);
+}
+
+bool ping_client_is_done(const struct ping_client *c)
+{
+	return c->report == REPORTS;
+}
+
+void ping_client_hurry(struct ping_client *c)
+{
+	c->deadline_ms = num_min(c->deadline_ms, clock_now_ms() + HURRIED_MS);
+	if (c->report == REPORT_END && c->exchange != NULL)
+		loop_timer_set(c->timer, c->deadline_ms);
 }
 
 void ping_client_free(struct ping_client *c)

@@ -32,10 +32,16 @@ bool ping_client_is_url(const char *text);
 struct ping_client *ping_client_start(struct loop *loop, const char *url);
 
 /*
- * Report the end of the run, and stop the loop within five seconds. output is copied, and has at
+ * Report the end of the run, and stop the loop within 30 seconds. output is copied, and has at
  * most HEARTBEAT_OUTPUT_BYTES.
  */
 void ping_client_finish(struct ping_client *c, uint8_t status, struct span output);
+
+/* Return whether the end has been reported, or has been given up. */
+bool ping_client_is_done(const struct ping_client *c);
+
+/* After ping_client_finish, allow at most five more seconds, because hbmon has been told to stop. */
+void ping_client_hurry(struct ping_client *c);
 
 /* Warn if a report has not been delivered, and free the client. */
 void ping_client_free(struct ping_client *c);

@@ -156,6 +156,8 @@ static void report_end(void *arg)
 		ping_client_finish(r->pings, (uint8_t)r->code,
 				   r->config->sends_output ? job_output_tail(r->output)
 							   : span_str(""));
+		if (signal_forward_last_received() != 0)
+			ping_client_hurry(r->pings);
 		return;
 	}
 	add_report(r, HEARTBEAT_JOB_END, job_output_tail(r->output));
@@ -311,6 +313,10 @@ static enum exit_code run_with_url(const struct run_config *c, char *const *argv
 
 		job.pings = ping_client_start(loop, url);
 		await_job(&job, start_code);
+		while (!ping_client_is_done(job.pings)) { /* a signal has stopped the loop */
+			ping_client_hurry(job.pings);
+			(void)loop_run(loop);
+		}
 		ping_client_free(job.pings);
 		child_loop_free(job.commands);
 		loop_free(loop);

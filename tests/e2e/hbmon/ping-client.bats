@@ -154,11 +154,15 @@ warns()
 	done
 }
 
-@test "hbmon run: retries a report briefly, and the start only while the job runs" {
+@test "hbmon run: retries the start only while the job runs" {
 	record
 	echo 503 >"$port.response"
-	warns 'HTTP status 503' --to "http://127.0.0.1:$port/s3cret"
-	[[ $(paths) =~ ^(/s3cret/start )+/s3cret/3( /s3cret/3){0,2}$ ]]
+	hbmon run --to "http://127.0.0.1:$port/id" -- true 2>err 3>&- 4>&- &
+	wait_until 60 grep -q /id/0 requests
+	rm "$port.response"
+	wait "$!"
+	[[ $(paths) =~ ^(/id/start )+/id/0( /id/0)+$ ]]
+	echo 503 >"$port.response"
 	: >requests
 	run -0 hbmon run --to "http://127.0.0.1:$port/id" -- hbmon until --interval 10ms -c \
 		"[ \$(wc -l <requests) -ge 2 ] && rm $port.response"
@@ -166,10 +170,73 @@ warns()
 }
 
 # bats test_tags=slow,ci
-@test "hbmon run: a server that hangs delays the end of a job by five seconds at most" {
+@test "hbmon run: retries the result until the server is back" {
 	record
-	run -3 within_ideal_time 6 hbmon run --to "http://127.0.0.1:$port/hang/id" -- sh -c 'exit 3'
+	echo 502 >"$port.response"
+	within_ideal_time 31 hbmon run --to "http://127.0.0.1:$port/id" -- true 2>err 3>&- 4>&- &
+	wait_until 60 eval '(($(grep -c /id/0 requests) >= 5)) || [ -s err ]'
+	rm "$port.response"
+	wait "$!"
+	assert_equal "$(jq -r 'select(.status == 204).path' requests | cut -d '?' -f 1)" /id/0
+}
+
+# bats test_tags=slow,ci
+@test "hbmon run: reports the result although the first source of names is silent" {
+	unshare --map-root-user --net --mount true || skip_denied 'a network namespace'
+	printf '%s\n' 'nameserver 127.0.0.1' 'options timeout:6 attempts:1' >resolv.conf
+	echo 'hosts: dns files' >nsswitch.conf
+	echo '127.0.0.1 ping.test' >hosts
+	cat >inside <<-'END'
+		for file in resolv.conf nsswitch.conf hosts; do mount --bind $file /etc/$file; done
+		ip link set lo up
+		python3 "$HOLDFAST_SOURCE/tests/lib/servers/record_requests.py" 80 >requests &
+		trap "kill $!" EXIT
+		hbmon until --wait 60s -- test -e 80.ready
+		perl -MIO::Socket::INET -e '$^F = 99;
+			$silent = IO::Socket::INET->new(LocalAddr => "127.0.0.1:53", Proto => "udp") or die;
+			exec @ARGV' env no_proxy=ping.test hbmon run --to http://ping.test/id -- true
+	END
+	run -0 unshare --map-root-user --net --mount sh -e inside
+	[[ $(paths) == */id/0 ]] || fail "$output"
+}
+
+# bats test_tags=slow,ci
+@test "hbmon run: retries the result for five seconds if its job has been terminated" {
+	record
+	echo 503 >"$port.response"
+	run -143 within_ideal_time 6 hbmon run --to "http://127.0.0.1:$port/s3cret" -- \
+		sh -c 'kill $PPID; exec tail -f /dev/null'
+	assert_output_has "cannot report the job's result"
+	assert_compare "$(grep -c /s3cret/143 requests)" -ge 2
+	[[ $output != *s3cret* ]]
+}
+
+# bats test_tags=slow,ci
+@test "hbmon run: a signal after the job leaves five seconds for the result" {
+	record
+	for server in hang/id id; do
+		echo 503 >"$port.response"
+		: >requests
+		within_ideal_time 20 hbmon run --to "http://127.0.0.1:$port/$server" -- \
+			sh -c 'echo $PPID >hbmon.pid' 2>err 3>&- 4>&- &
+		wait_until 60 grep -q /id/0 requests
+		kill "$(<hbmon.pid)"
+		[ "$server" = hang/id ] || rm "$port.response"
+		wait "$!" || assert_equal "$?" 143
+		[ "$server" = id ] || grep "cannot report the job's result: no response in time" err
+	done
+	assert_equal "$(jq -r 'select(.status == 204).path' requests | cut -d '?' -f 1)" /id/0
+}
+
+# bats test_tags=slow
+@test "hbmon run: a server that hangs delays the end of a job by 30 seconds at most" {
+	record
+	run -3 within_ideal_time 31 hbmon run --to "http://127.0.0.1:$port/hang/id" -- sh -c 'exit 3'
 	assert_output_has "cannot report the job's result: no response in time"
+}
+
+@test "hbmon run: does not wait for the end of an endless response" {
+	record
 	run -0 hbmon run --to "http://127.0.0.1:$port/endless/id" -- true
 }
 
