@@ -18,7 +18,9 @@
 #include "base/num.h"
 #include "collections/list.h"
 #include "os/clock.h"
+#include "os/fd.h"
 #include "os/fs/trust.h"
+#include "os/log_queue.h"
 #include "process/child_loop.h"
 #include "process/relay/credentials.h"
 #include "bin/hbmon/action/command_check.h"
@@ -29,6 +31,7 @@
 #include "base/banned.h"
 
 enum {
+	ERRORS_BYTES = 16384, /* the end of standard error that is passed on */
 	OUTPUT_BYTES = 1024, /* command output that is kept */
 	LEADING_BYTES = 200, /* of the text in a detail that warnings must fit after */
 	GRACE_MS = 1000, /* from SIGTERM to SIGKILL */
@@ -83,6 +86,7 @@ struct probe {
 	struct probe_result start_failure; /* why the command was not started */
 	struct probe_result login_result;
 	struct output_capture output;
+	struct output_capture errors; /* standard error, unless that is part of `output` */
 	struct probe_result waiting_result; /* a failure that waits for the canary */
 	uint64_t waiting_since_us; /* when it began to wait, or 0 */
 };
@@ -264,6 +268,7 @@ static void free_check(struct probe *p)
 	loop_timer_free(p->timer);
 	probe_spec_release(p->spec);
 	buf_release(&p->output.kept);
+	buf_release(&p->errors.kept);
 	mem_free(p);
 }
 
@@ -418,10 +423,21 @@ static bool report_survivor(const struct probe *p, struct probe_result *result)
 static bool on_output(void *arg, int stream, struct span piece)
 {
 	struct probe *p = arg;
+	const bool is_apart = stream == STDERR_FILENO && p->runner->watchdog == NULL;
 
-	(void)stream;
-	output_capture_add(&p->output, piece);
+	output_capture_add(is_apart ? &p->errors : &p->output, piece);
 	return true;
+}
+
+/* Write the command's standard error to ours. That may be a monitor's log, so mask it first. */
+static void pass_errors(struct output_capture *errors)
+{
+	if (errors->kept.size == 0)
+		return;
+	credentials_mask_log(errors);
+	if (!log_queue_write(buf_span(&errors->kept), /* is_urgent */ false))
+		(void)fd_write(STDERR_FILENO, buf_span(&errors->kept)); /* nobody could be told */
+	output_capture_reset(errors);
 }
 
 /* Turn the end of a check's command into a result. The detail is its first line of output. */
@@ -433,6 +449,7 @@ static void on_command_end(void *arg, const struct child_result *end)
 	char time[NUM_TEXT_BYTES];
 
 	add_survivors(p);
+	pass_errors(&p->errors);
 	p->task = NULL;
 	if (p->on_done == NULL) {
 		free_check(p); /* the check has been cancelled */
@@ -467,7 +484,7 @@ static void on_command_end(void *arg, const struct child_result *end)
 static bool start_command(struct probe *p)
 {
 	struct probe_runner *runner = p->runner;
-	struct child_config command = { .streams = { CHILD_DEV_NULL, CHILD_PIPE, CHILD_INHERIT },
+	struct child_config command = { .streams = { CHILD_DEV_NULL, CHILD_PIPE, CHILD_PIPE },
 					.has_group = true,
 					.timeout_ms = p->spec->timeout_ms,
 					.grace_ms = GRACE_MS };
@@ -482,11 +499,9 @@ static bool start_command(struct probe *p)
 	if (runner->children == NULL)
 		runner->children = child_loop_new(runner->loop);
 	if (runner->watchdog != NULL) {
-		/* Register the command with the watchdog, and capture its standard error too. */
 		watchdog_remove(p->watched); /* of an earlier try */
 		p->watched = watchdog_add(runner->watchdog, 0);
 		command.pid_out = &p->watched->pid;
-		command.streams[STDERR_FILENO] = CHILD_PIPE;
 	}
 	output_capture_reset(&p->output);
 	command.shell = text = command_check_guard_negation(p->spec->command);
@@ -611,7 +626,8 @@ struct probe *probe_start(struct probe_runner *r, struct probe_spec *spec, probe
 			     .spec = probe_spec_retain(spec),
 			     .on_done = on_done,
 			     .arg = arg,
-			     .output.kept = BUF_INIT(OUTPUT_BYTES) };
+			     .output.kept = BUF_INIT(OUTPUT_BYTES),
+			     .errors = { .kept = BUF_INIT(ERRORS_BYTES), .keeps_end = true } };
 	p->timer = loop_timer_new(r->loop, on_end, p);
 	LIST_PUSH(&r->checks, p);
 	if (r->tick_ms == UINT64_MAX)

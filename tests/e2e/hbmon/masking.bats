@@ -99,3 +99,12 @@ is_published()
 	API_TOKEN='s3cret|token' run -2 hbmon probe --once --timeout 60s 'exec:echo "bad $API_TOKEN"; exit 2'
 	assert_output_has 'bad ************'
 }
+
+@test "hbmon watch: masks credentials in the standard error of a probe, which goes to its log" {
+	export_secrets
+	printf '%s\n' '[probe web]' 'target = exec:./leak' 'interval = 50ms' 'timeout = 60s' >conf
+	watch --config conf
+	wait_until 60 grep -F ': deploy' log
+	grep -F "$MASKED" log
+	run -1 grep s3cret log
+}
