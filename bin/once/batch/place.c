@@ -254,12 +254,15 @@ static bool obey(struct place_process *w, const struct process_packet *order)
 	return may_go_on;
 }
 
-/* Leave the batch's session, and keep only the descriptors that the commands need. */
+/*
+ * Leave the batch's process group, and keep only the descriptors that the commands need. Stay in
+ * its session, or an enclosing dlock would take a place that outlives the batch for a daemon.
+ */
 static void detach(const struct item_place_setup *setup, int socket)
 {
 	const int null = fd_open("/dev/null", O_RDONLY, 0);
 
-	(void)setsid(); /* cannot fail in a new process */
+	(void)setpgid(0, 0); /* cannot fail in a new process */
 	(void)prctl(PR_SET_NAME, "holdfast-place");
 	(void)dup2(null, STDIN_FILENO);
 	setup->kept_fds[0] = socket;
@@ -268,11 +271,13 @@ static void detach(const struct item_place_setup *setup, int socket)
 
 /*
  * The batch alone answers SIGINT, even if pkill sends it here too, and ends a command with SIGTERM.
+ * The place writes to the terminal from the background, which `stty tostop` answers with SIGTTOU.
  * The commands are not affected, because their supervisor has already been started.
  */
 static void choose_signals(void)
 {
 	(void)sigaction(SIGINT, &(struct sigaction){ .sa_handler = SIG_IGN }, nullptr);
+	(void)sigaction(SIGTTOU, &(struct sigaction){ .sa_handler = SIG_IGN }, nullptr);
 	(void)sigaction(SIGTERM, &(struct sigaction){ .sa_handler = SIG_DFL }, nullptr);
 	command_block_signals(nullptr);
 }
