@@ -316,6 +316,7 @@ hashring: modulo would move 75.00 %" ]
 		hashring map -N a,b,c "$file" 2>&1 | cmp - wanted
 	done
 	run -64 hashring map --crlf -N a,b,c crlf
+	assert_output_has 'hint: omit it, because lines always lose their carriage return'
 	tr '\n' '\0' <marked | hashring map -0 -N a,b,c | tr '\0' '\n' >exact
 	cut -f 1 exact | cmp - marked
 	run -1 cmp <(cut -f 2 exact) <(cut -f 2 wanted)
