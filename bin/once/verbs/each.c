@@ -274,6 +274,7 @@ const struct opt_verb each_verb = {
 	.example =
 		"# The item replaces {}, or is appended. {.} is the item without its extension,\n"
 		"# {/} its file name, {//} its directory, and {/.} the name without extension.\n"
-		"# Repeat the call to run the items that have not succeeded.\n"
+		"# Repeat the call to run the items that have not succeeded. To start over,\n"
+		"# first run: once gc photos/ --older 0 --crashed\n"
 		"printf '%s\\n' a.png b.png | once each -j 4 photos -- echo {} {.}.jpg\n",
 };

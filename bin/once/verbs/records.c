@@ -591,7 +591,8 @@ const struct opt_verb forget_verb = {
 	.options = forget_options,
 	.config = &config,
 	.run = run_forget,
-	.example = "once forget invoice-17\n",
+	.example = "once forget invoice-17\n"
+		   "once forget --onward release-1 build    # go back to this step\n",
 };
 
 const struct opt_verb gc_verb = {
@@ -603,5 +604,6 @@ const struct opt_verb gc_verb = {
 	.options = gc_options,
 	.config = &config,
 	.run = run_gc,
-	.example = "once gc --older 90d\n",
+	.example = "once gc --older 90d\n"
+		   "once gc photos/ --older 0 --crashed    # start a batch over\n",
 };

@@ -75,7 +75,7 @@ static const struct opt options[] = {
 	OPT_TEXT("parallel", 0, step_config, group, "GROUP",
 		 "let this step overlap with the other steps of GROUP"),
 	OPT_FLAG("manual", 0, step_config, is_manual,
-		 "run no command, and wait until an operator marks the step as done",
+		 "run no command, and wait until once mark is run in another shell",
 		 .conflicts = "command may-fail stdin retries on-crash"),
 	COMMAND_OPTIONS(step_config),
 	{ .name = NULL },
@@ -100,7 +100,9 @@ const struct opt_verb step_verb = {
 	.config = &config,
 	.run = run_step,
 	.page = "once-step",
-	.example = "# Steps belong to the script of a key. Repeat the call to resume the script.\n"
-		   "once --store local: release-1 -c 'once step build -- echo built\n"
-		   "    once step publish -- echo published'\n",
+	.example =
+		"# Steps belong to the script of a key. Repeat the call to resume the script.\n"
+		"# To go back to a step, as after a fix, first run: once forget --onward KEY STEP\n"
+		"once --store local: release-1 -c 'once step build -- echo built\n"
+		"    once step publish -- echo published'\n",
 };

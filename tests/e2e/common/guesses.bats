@@ -74,6 +74,14 @@ refused()
 	refused 'once try' once --retries 3 -c 'touch ran'
 }
 
+@test "guesses: a batch that is to start over or to pause, and a corrected command" {
+	refused 'once gc PREFIX/' once each --force p -- touch ran
+	refused sleep once each --pause 5 p -- touch ran
+	once key -- true
+	run -122 once key -- touch ran
+	assert_output_has "--diverge '*' to count it as done without running it"
+}
+
 @test "guesses: a store that does not exist leads to the alternatives" {
 	for url in mysql://db/app s3://bucket /mnt/shared; do
 		run -64 dlock --store "$url" x -- true
