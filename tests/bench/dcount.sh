@@ -29,10 +29,10 @@ single_row() {
 
 contended_rows() {
 	count_title="$crowd processes increment one counter concurrently"
-	row wall 2.5 "$count_title" "$(together "dcount incr -s $count_url -t 60s count")" \
+	row wall 2.5 "$count_title" "$(together "dcount incr -s $count_url --store-timeout 60s count")" \
 		'etcdctl, compare and swap' "$(together "sh $bench_dir/count.sh $etcd_url")"
 	expect_counters count Value "$crowd"
-	row wall 3 "$count_title" "$(together "dcount incr -s $count_url -t 60s c")" \
+	row wall 3 "$count_title" "$(together "dcount incr -s $count_url --store-timeout 60s c")" \
 		"etcdctl put, counting a key's versions" \
 		"$(together "etcdctl --endpoints $etcd_url put --prev-kv -w json c x")"
 	expect_counters c Version "$crowd"
@@ -68,8 +68,8 @@ if uses_etcd; then
 	# The baseline takes quadratic time: minutes for 64 processes, where dcount takes seconds.
 	crowd=16 count_calls=20
 	[ "$mode" = --write ] || crowd=3 count_calls=2
-	if paxosctl put -s "$count_url" -t 60s count 0 >/dev/null 2>&1 &&
-		paxosctl put -s "$etcd_url" -t 60s count 0 >/dev/null 2>&1; then
+	if paxosctl put -s "$count_url" --store-timeout 60s count 0 >/dev/null 2>&1 &&
+		paxosctl put -s "$etcd_url" --store-timeout 60s count 0 >/dev/null 2>&1; then
 		single_row
 		contended_rows
 	else

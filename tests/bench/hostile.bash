@@ -23,7 +23,7 @@ cd "$1"
 measure_latency()
 {
 	for _ in $(seq "$rounds"); do
-		paxosctl bench put -t 1m --clients 4 --duration 1s --no-progress >round
+		paxosctl bench put --store-timeout 1m --clients 4 --duration 1s --no-progress >round
 		awk '$1 == "p99_us" { printf "%f\n", $2 / 1000000 }' round
 	done
 }

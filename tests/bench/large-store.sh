@@ -52,7 +52,7 @@ time_start() {
 # Add a fourth member as a learner, and remove it again.
 measure_join() {
 	client4=http://127.0.0.1:$("$free_port") peer4=http://127.0.0.1:$("$free_port")
-	paxosctl member add -s "$leader_url" -t 1m n4 "$peer4" >"$store_dir/added" || return 1
+	paxosctl member add -s "$leader_url" --store-timeout 1m n4 "$peer4" >"$store_dir/added" || return 1
 	founders=$etcd_members paxosd_founders=$paxosd_members
 	# The ports are random, so the list must name a client address.
 	paxosd_members=n1=${peer1#*://}/${client1#*://}
@@ -61,7 +61,7 @@ measure_join() {
 	time_start join 4 || return 1
 	etcd_members=$founders paxosd_members=$paxosd_founders paxosd_new=--new store_options=''
 	note_figure joined "$(member_mib "$pid4")"
-	paxosctl member remove -s "$leader_url" -t 1m n4 >/dev/null || return 1
+	paxosctl member remove -s "$leader_url" --store-timeout 1m n4 >/dev/null || return 1
 	stop_member 4
 	rm -rf "$store_dir/n4"
 }
@@ -76,7 +76,7 @@ outrun_log() {
 		snapshot=$(member_metric "$leader_url" paxosd_snapshot_index) &&
 			wait_until extend_log "$snapshot" || return 1
 	done
-	paxosctl put -s "$leader_url" -t 1m newest again >/dev/null
+	paxosctl put -s "$leader_url" --store-timeout 1m newest again >/dev/null
 }
 
 # extend_log INDEX: log 12 MB, and succeed if the leader has a snapshot after INDEX.
@@ -115,7 +115,7 @@ measure_catch_up() {
 measure_large_store() {
 	start_store "$1" && find_leader &&
 		"$grpc_load" "${leader_url##*:}" scatter "$large_keys" >/dev/null &&
-		paxosctl put -s "$store_url" -t 1m newest yes >/dev/null || return 1
+		paxosctl put -s "$store_url" --store-timeout 1m newest yes >/dev/null || return 1
 	for _ in $(seq "$rounds"); do
 		find_leader && measure_join || return 1
 	done

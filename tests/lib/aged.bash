@@ -14,11 +14,11 @@ compact_automatically()
 {
 	local first
 
-	first=$(paxosctl put -t 1m filler 0)
+	first=$(paxosctl put --store-timeout 1m filler 0)
 	for _ in {1..6}; do
-		paxosctl put -t 1m filler 1
+		paxosctl put --store-timeout 1m filler 1
 	done >/dev/null
-	paxosctl del -t 1m filler >/dev/null
+	paxosctl del --store-timeout 1m filler >/dev/null
 	wait_until 60 is_unreadable "$first"
 }
 
@@ -30,7 +30,7 @@ make_aged_store()
 	compact_automatically
 	finish
 	start --data "$1.old"
-	paxosctl snapshot -t 1m "$1.saved" >/dev/null
+	paxosctl snapshot --store-timeout 1m "$1.saved" >/dev/null
 	finish
 	paxosctl restore "${@:2}" "$1.saved" "$1" >"$1.members"
 	# shellcheck disable=SC2034 # read by the caller

@@ -32,7 +32,7 @@ survive()
 # start_load [OPTION of bench mix...]: run clients until stop_load is called.
 start_load()
 {
-	wait_until 60 paxosctl put -t 5s ready yes || fail "$(tail -n 40 log)" || return 1
+	wait_until 60 paxosctl put --store-timeout 5s ready yes || fail "$(tail -n 40 log)" || return 1
 	setpriv --pdeathsig KILL paxosctl bench mix --clients 10 --duration 1h --history history \
 		--no-progress "$@" >result 2>bench.log 3>&- 4>&- &
 	load=$!
@@ -54,7 +54,7 @@ start_watcher()
 
 watcher_sees()
 {
-	paxosctl put -t 5s watched "$1"
+	paxosctl put --store-timeout 5s watched "$1"
 	grep -q "	watched	$1\$" seen
 }
 
@@ -96,12 +96,12 @@ guests()
 
 guest_row()
 {
-	paxosctl member -t 5s | awk -F '\t' -v url="$1" '$5 == url'
+	paxosctl member --store-timeout 5s | awk -F '\t' -v url="$1" '$5 == url'
 }
 
 guest_is_added()
 {
-	paxosctl member add -t 5s n4 "$1" || true
+	paxosctl member add --store-timeout 5s n4 "$1" || true
 	[ -n "$(guest_row "$1")" ]
 }
 
@@ -118,8 +118,8 @@ guest_votes()
 
 guest_is_removed()
 {
-	paxosctl member remove -t 5s n4 || true
-	paxosctl member -t 5s >list && ! grep -q "$1" list
+	paxosctl member remove --store-timeout 5s n4 || true
+	paxosctl member --store-timeout 5s >list && ! grep -q "$1" list
 }
 
 # Assert that the history is linearizable, both by revisions and by search.

@@ -242,12 +242,12 @@ across_loss()
 	start_clients
 	settle lock
 	expect 'a forgotten job is refused' has_status 69 "${job[@]}"
-	expect 'health reports the loss' has_status 1 paxosctl health -s "$STORE" -t 1m
+	expect 'health reports the loss' has_status 1 paxosctl health -s "$STORE" --store-timeout 1m
 	for namespace in "${NAMESPACES[@]}"; do
-		dcount set -s "$(in_namespace "$namespace")" -t 1m invoice \
+		dcount set -s "$(in_namespace "$namespace")" --store-timeout 1m invoice \
 			"$(highest_number "$namespace")"
 	done
-	paxosctl accept-loss -s "$STORE" -t 1m
+	paxosctl accept-loss -s "$STORE" --store-timeout 1m
 	settle number lock result expiring
 	stop_loops
 	check_numbers
@@ -274,7 +274,7 @@ check_numbers()
 	for namespace in "${NAMESPACES[@]}"; do
 		highest=$(highest_number "$namespace")
 		expect "the sequence of $namespace is at $highest or above" \
-			test "$(dcount get -s "$(in_namespace "$namespace")" -t 1m invoice)" \
+			test "$(dcount get -s "$(in_namespace "$namespace")" --store-timeout 1m invoice)" \
 			-ge "$highest"
 	done
 }
@@ -293,7 +293,7 @@ check_results()
 		$1 == "got" && $2 in got && got[$2] != $3 { print $2, "has two results" }
 		$1 == "got" { got[$2] = $3 }' results | report
 	while read -r _ key text; do
-		stored=$(once show -s "$(in_namespace "${key%/*}")" -t 1m "${key#*/}") || :
+		stored=$(once show -s "$(in_namespace "${key%/*}")" --store-timeout 1m "${key#*/}") || :
 		[ "$stored" = "$text" ] || violation "the result of $key is lost"
 	done < <(grep ^got results | sort -u)
 }
@@ -315,11 +315,11 @@ only_kept_data_remains()
 
 	kept=$(grep ^ran results | sort -u | wc -l)
 	kept=$((kept + $(grep -cE '^(result|expiring) 12' statuses) + 2 * GUEST_ROUNDS + 5))
-	paxosctl get -s "$STORE" -t 1m absent # a request removes what has expired
+	paxosctl get -s "$STORE" --store-timeout 1m absent # a request removes what has expired
 	read -r keys leases changes < <("$1")
 	echo "$keys keys, $leases leases and $changes changes, with $kept jobs" >size
 	((keys <= 3 * kept && leases <= kept && changes <= 11500)) &&
-		! paxosctl get -s "$STORE" -t 1m --keys-only --prefix '' |
+		! paxosctl get -s "$STORE" --store-timeout 1m --keys-only --prefix '' |
 		grep -q -e /holdfast/lock/ -e /holdfast/once-out/expiring
 }
 

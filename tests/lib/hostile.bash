@@ -15,10 +15,10 @@ store_large_values()
 {
 	local i
 
-	wait_until 60 paxosctl put -t 5s ready yes
+	wait_until 60 paxosctl put --store-timeout 5s ready yes
 	head -c 1000000 /dev/zero | tr '\0' x >large
 	for i in 1 2 3 4 5 6 7 8; do
-		paxosctl put -t 30s "large/$i" <large
+		paxosctl put --store-timeout 30s "large/$i" <large
 	done
 }
 

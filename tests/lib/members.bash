@@ -119,9 +119,9 @@ leader()
 {
 	local id
 
-	id=$(paxosctl status -t 5s 2>/dev/null | awk -F '\t' '$2 == "leader" { print $3 }')
+	id=$(paxosctl status --store-timeout 5s 2>/dev/null | awk -F '\t' '$2 == "leader" { print $3 }')
 	id=${id##*$'\n'}
-	[ -n "$id" ] && paxosctl member -t 1m |
+	[ -n "$id" ] && paxosctl member --store-timeout 1m |
 		awk -F '\t' -v id="$id" '$1 == id { print $2 }' | grep .
 }
 
@@ -134,12 +134,12 @@ find_leader()
 # reads URL KEY VALUE
 reads()
 {
-	assert_equal "$(paxosctl get -t 1m -s "$1" "$2")" "$3"
+	assert_equal "$(paxosctl get --store-timeout 1m -s "$1" "$2")" "$3"
 }
 
 has_saved_again()
 {
-	paxosctl put -t 5s -s "$2" color red && ! cmp -s "$1/incarnations" before
+	paxosctl put --store-timeout 5s -s "$2" color red && ! cmp -s "$1/incarnations" before
 }
 
 # leave_evidence DIRECTORY URL: write until this member has announced a generation that is newer
@@ -156,7 +156,7 @@ leave_evidence()
 # Print the name and role of each member, one per line.
 roles()
 {
-	paxosctl member -t 1m | cut -f 2,3 | sort
+	paxosctl member --store-timeout 1m | cut -f 2,3 | sort
 }
 
 is_voter()
@@ -167,7 +167,7 @@ is_voter()
 # Run clients until end_load is called. They record their operations in the file `history`.
 start_load()
 {
-	wait_until 120 paxosctl put -t 5s ready yes
+	wait_until 120 paxosctl put --store-timeout 5s ready yes
 	: >history # discard the history of an earlier load
 	paxosctl bench mix --clients 10 --rate 200 --duration 1h --history history --no-progress \
 		>result 2>bench.log 3>&- 4>&- &
@@ -201,8 +201,8 @@ let_work()
 # join NAME HOST PROTOCOL: add and start a new member, and promote it to a voter.
 join()
 {
-	paxosctl member add -t 2m "$1" "http://$net.$2:2380"
+	paxosctl member add --store-timeout 2m "$1" "http://$net.$2:2380"
 	launch_joining "$1" "$2" --protocol "$3"
-	paxosctl member promote -t 2m "$1"
+	paxosctl member promote --store-timeout 2m "$1"
 	is_voter "$1"
 }

@@ -53,12 +53,12 @@ restart_store()
 	stop_store "$store_pid"
 	"${command[@]}" >/dev/null 2>&1 3>&- 4>&- &
 	store_pid=$!
-	wait_until 60 paxosctl health -s "$store_url" -t 1s
+	wait_until 60 paxosctl health -s "$store_url" --store-timeout 1s
 }
 
 store_answers_or_ended()
 {
-	! kill -0 "$store_pid" 2>/dev/null || paxosctl health -s "$store_url" -t 1s
+	! kill -0 "$store_pid" 2>/dev/null || paxosctl health -s "$store_url" --store-timeout 1s
 }
 
 stop_store()

@@ -76,7 +76,7 @@ run_faults()
 	local round
 	local -a work=(number lock result expiring "${@:2}")
 
-	paxosctl failover-wait -s "$STORE" -t 1m 15s
+	paxosctl failover-wait -s "$STORE" --store-timeout 1m 15s
 	repeat watch_sessions "$1_sessions"
 	start_clients
 	settle "${work[@]}"
@@ -236,14 +236,14 @@ pg_start()
 pg_introduce_store()
 {
 	phase 'the store is introduced'
-	paxosctl health -s "${STORE/app@/postgres@}" -t 1m || :
+	paxosctl health -s "${STORE/app@/postgres@}" --store-timeout 1m || :
 	expect 'a dump works after paxosctl health' pg_dump_works
 	postgres_reset
-	dcount incr -s "$STORE" -t 1m first || :
+	dcount incr -s "$STORE" --store-timeout 1m first || :
 	expect 'replication continues after the first call' pg_replicates 60
 	pg_sql "DROP PUBLICATION application; CREATE PUBLICATION application FOR TABLE $TABLES"
 	pg_subscribe
-	dcount incr -s "$STORE" -t 1m first
+	dcount incr -s "$STORE" --store-timeout 1m first
 }
 
 @test "guest: holdfast does not harm an application on PostgreSQL, and keeps its own promises" {

@@ -79,7 +79,7 @@ repair_rollback()
 	local replacing
 
 	rm -rf "$1.disk/data" row
-	paxosctl member replace -t 2m "$1" >row 3>&- 4>&- &
+	paxosctl member replace --store-timeout 2m "$1" >row 3>&- 4>&- &
 	replacing=$!
 	wait_until 120 test -s row
 	start_member "$1" --cluster "$(list_of "${members[@]}")"
@@ -169,8 +169,8 @@ can_spare()
 consider()
 {
 	if can_spare "$1"; then
-		wait_until 60 paxosctl health -t 1s --without "$1"
-	elif paxosctl health -t 1s --without "$1"; then
+		wait_until 60 paxosctl health --store-timeout 1s --without "$1"
+	elif paxosctl health --store-timeout 1s --without "$1"; then
 		fail "$1 may be stopped, but the cluster needs it"
 		return 1
 	else
@@ -195,9 +195,9 @@ assert_available()
 	local exits
 
 	exits=$(printf '%s\n' "${fault[@]}" | grep -c full_disk) || true
-	wait_until 20 paxosctl put -t 2s probe yes
+	wait_until 20 paxosctl put --store-timeout 2s probe yes
 	for _ in {1..20}; do
-		until paxosctl put -t 10s bulk <large >/dev/null; do
+		until paxosctl put --store-timeout 10s bulk <large >/dev/null; do
 			(($? == 120 && exits-- > 0))
 		done
 	done
@@ -325,7 +325,7 @@ jobs_survive()
 stall_then_move()
 {
 	inject_stall "$1"
-	paxosctl move-leader -t 1s || true # the stalled member cannot confirm the transfer
+	paxosctl move-leader --store-timeout 1s || true # the stalled member cannot confirm the transfer
 }
 
 move_then_stall()

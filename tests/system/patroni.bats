@@ -86,5 +86,5 @@ has_led()
 			fail "$(cat patroni.log)"
 		fi
 	done
-	[ "$(paxosctl get -t 1m /service/shop/leader)" = db1 ]
+	[ "$(paxosctl get --store-timeout 1m /service/shop/leader)" = db1 ]
 }

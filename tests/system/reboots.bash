@@ -5,7 +5,7 @@
 . ./units.bash
 
 export HOLDFAST_STORE=local:/root/store.db
-PAXOSD=(--store http://127.0.0.1:2379 --timeout 2m)
+PAXOSD=(--store http://127.0.0.1:2379 --store-timeout 2m)
 
 no_unit_has_failed()
 {

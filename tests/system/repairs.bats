@@ -31,7 +31,7 @@ start_three()
 write()
 {
 	writes=$((writes + 1))
-	wait_until 60 paxosctl put -t 5s "key$writes" "$writes"
+	wait_until 60 paxosctl put --store-timeout 5s "key$writes" "$writes"
 }
 
 # assert_repaired HOST: assert that a, b, and c on this host vote and have every write.
@@ -52,7 +52,7 @@ assert_repaired()
 # field_of NAME NUMBER: print a column of the member's row.
 field_of()
 {
-	paxosctl member -t 1m | awk -F '\t' -v name="$1" -v n="$2" '$2 == name { print $n }'
+	paxosctl member --store-timeout 1m | awk -F '\t' -v name="$1" -v n="$2" '$2 == name { print $n }'
 }
 
 # refused ARG...: assert that `paxosctl member ARG...` fails, and that neither it nor a command that
@@ -61,10 +61,10 @@ refused()
 {
 	local before
 
-	before=$(paxosctl member -t 1m | cut -f 1-3,5)
-	run -1 paxosctl member -t 1m "$@"
+	before=$(paxosctl member --store-timeout 1m | cut -f 1-3,5)
+	run -1 paxosctl member --store-timeout 1m "$@"
 	run sh -c "$(suggested <<<"$output")"
-	[ "$(paxosctl member -t 1m | cut -f 1-3,5)" = "$before" ]
+	[ "$(paxosctl member --store-timeout 1m | cut -f 1-3,5)" = "$before" ]
 }
 
 # Print the commands that the messages on standard input suggest.
@@ -77,7 +77,7 @@ suggested()
 interrupted()
 {
 	run python3 "$HOLDFAST_SOURCE/tests/lib/interrupt_after.py" "$1" "http://$net.1:2379" \
-		paxosctl member -t 1m "${@:2}"
+		paxosctl member --store-timeout 1m "${@:2}"
 	[[ $status == 0 || $status == 137 ]] || fail "$output"
 }
 
@@ -106,7 +106,7 @@ replace_c()
 
 	old=$(field_of c 1)
 	rm -f row
-	paxosctl member replace -t 2m c "$net.$1:2380" >row 2>messages 3>&- 4>&- &
+	paxosctl member replace --store-timeout 2m c "$net.$1:2380" >row 2>messages 3>&- 4>&- &
 	replacing=$!
 	wait_until 120 has_row_or_ended "$replacing"
 	if grep 'stop it, empty its data directory' messages; then
@@ -158,8 +158,8 @@ replace_c()
 @test "repairs: replace is repeated for a new member that runs but cannot catch up" {
 	start_three
 	lose_c
-	paxosctl member remove -t 1m c
-	paxosctl member add -t 1m c "$net.3:2380"
+	paxosctl member remove --store-timeout 1m c
+	paxosctl member add --store-timeout 1m c "$net.3:2380"
 	(umask 077 && head -c 32 /dev/urandom | base64 >wrong.key)
 	launch_as_is c 3 --cluster "$(list_of a b c)" -k wrong.key
 	replace_c 3
@@ -171,7 +171,7 @@ replace_c()
 	start_three
 	lose_c
 	for operator in 0 1; do
-		paxosctl member replace -t 2m c >"row$operator" 3>&- 4>&- &
+		paxosctl member replace --store-timeout 2m c >"row$operator" 3>&- 4>&- &
 		pids+=($!)
 	done
 	for operator in 0 1; do
@@ -200,12 +200,12 @@ replace_c()
 
 	# These requests are valid, but the cluster must keep the quorum that it needs to undo them.
 	for member in a:1 b:2; do
-		paxosctl member update -t 1m "${member%:*}" "$net.4:2380"
+		paxosctl member update --store-timeout 1m "${member%:*}" "$net.4:2380"
 		write
 		refused update c "$net.4:2380"
-		paxosctl member update -t 1m "${member%:*}" "$net.${member#*:}:2380"
+		paxosctl member update --store-timeout 1m "${member%:*}" "$net.${member#*:}:2380"
 	done
-	paxosctl member update -t 1m c "$net.4:2380"
+	paxosctl member update --store-timeout 1m c "$net.4:2380"
 	start_c 4
 	assert_repaired 4
 }
@@ -220,7 +220,7 @@ replace_c()
 		write
 		interrupted "$count" update c "$net.$host:2380"
 		result=$status
-		((result == 0)) || paxosctl member update -t 1m c "$net.$host:2380"
+		((result == 0)) || paxosctl member update --store-timeout 1m c "$net.$host:2380"
 		start_c "$host"
 		assert_repaired "$host"
 	done

@@ -48,7 +48,7 @@ write_keys()
 
 	until [ -e stop ]; do
 		code=0
-		with "$1" paxosctl put -t 1m "record/$1/$((++n))" "$n" >/dev/null || code=$?
+		with "$1" paxosctl put --store-timeout 1m "record/$1/$((++n))" "$n" >/dev/null || code=$?
 		case $code in
 		0) printf 'record/%s/%s\t%s\n' "$1" "$n" "$n" >>"$1.acknowledged" ;;
 		120) ;;
@@ -62,7 +62,7 @@ start_clients()
 {
 	local build
 
-	wait_until 120 paxosctl put -t 5s ready yes
+	wait_until 120 paxosctl put --store-timeout 5s ready yes
 	for build in old new; do
 		touch "$build.acknowledged" "$build.history"
 		write_keys "$build" 2>"$build-writer.log" 3>&- 4>&- &
@@ -101,7 +101,7 @@ let_clients_work()
 holds_record()
 {
 	sort ./*.acknowledged >expected
-	paxosctl get -t 1m -s "http://$net.${host[$1]}:2379" --prefix record/ >stored
+	paxosctl get --store-timeout 1m -s "http://$net.${host[$1]}:2379" --prefix record/ >stored
 	sort stored | comm -23 expected - >lost
 	[ -s expected ]
 	[ ! -s lost ] || fail "member $1 has lost:" "$(head lost)"
@@ -182,10 +182,10 @@ joins()
 	with "$1" launch_three --key-file key
 	start_clients
 	let_clients_work
-	paxosctl member add -t 2m d "http://$net.4:2380"
+	paxosctl member add --store-timeout 2m d "http://$net.4:2380"
 	with "$2" launch_joining d 4 --key-file key
 	runs d "$2"
-	paxosctl member promote -t 2m d
+	paxosctl member promote --store-timeout 2m d
 	let_clients_work
 	check_clients d
 }
@@ -218,7 +218,7 @@ have_same_state()
 	with old launch_three --key-file key
 	end_member a
 	with new launch a 1 --key-file key
-	wait_until 120 paxosctl put -t 5s ready yes
+	wait_until 120 paxosctl put --store-timeout 5s ready yes
 	HOLDFAST_STORE=http://$net.1:2379 with new \
 		/usr/bin/python3 -B "$HOLDFAST_SOURCE/tests/lib/models/lease_model.py" 1 3>&- 4>&-
 	with new dlock -s "http://$net.2:2379" -w 1m --ttl 2h lock -- true

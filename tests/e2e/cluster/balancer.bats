@@ -16,7 +16,7 @@ setup()
 	setup_directory
 	needs_program haproxy socat
 	start_network
-	paxosctl put -t 2m ready yes
+	paxosctl put --store-timeout 2m ready yes
 	healthy=$(urls_without n1)
 }
 
@@ -162,7 +162,7 @@ has_renewed_or_exited()
 	wait_until 120 has_sessions n1 4
 	cut_off_n1
 	export HOLDFAST_STORE=$healthy
-	wait_until 120 paxosctl put -t 1m key changed
+	wait_until 120 paxosctl put --store-timeout 1m key changed
 	dcount incr --store-timeout 2m counter
 	paxosctl decide --store-timeout 2m choice blue
 	dlock release --store-timeout 2m job "$token"
@@ -176,5 +176,5 @@ has_renewed_or_exited()
 	start_balancer http
 	network cut n1 '*'
 	wait_until 120 has_no_leader
-	assert_equal "$(paxosctl get -t 1m --stale ready)" yes
+	assert_equal "$(paxosctl get --store-timeout 1m --stale ready)" yes
 }

@@ -23,12 +23,12 @@ catches_up()
 {
 	launch_three --protocol "$1"
 	wait_until 120 paxosctl put color red
-	paxosctl bench put -t 1m --clients 1 --count 70 --value-size 8192
+	paxosctl bench put --store-timeout 1m --clients 1 --count 70 --value-size 8192
 	reads "http://$net.1:2379" color red
 	stop_member a
 	export HOLDFAST_STORE=http://$net.3:2379,http://$net.2:2379
 	wait_until 120 paxosctl put color blue
-	paxosctl bench put -t 1m --clients 1 --count 4200
+	paxosctl bench put --store-timeout 1m --clients 1 --count 4200
 	launch a 1
 	reads "http://$net.1:2379" color blue
 }

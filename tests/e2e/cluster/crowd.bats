@@ -23,14 +23,14 @@ survive_deaths()
 
 	read -ra size <<<"${CROWD:-60 200 4}"
 	start_cluster --protocol "$1"
-	wait_until 120 paxosctl put -t 5s ready yes
+	wait_until 120 paxosctl put --store-timeout 5s ready yes
 	"$HOLDFAST_BUILD/tests/lib/crowd" "$HOLDFAST_STORE" "${size[@]}" >seen 2>faults 3>&- 4>&- &
 	crowd=$!
 	wait_until 200 test -s seen || fail "$(cat faults)" || return 1
 	for _ in 1 2 3; do
 		name=$(cluster_leader)
 		signal_member KILL "$name"
-		wait_until 120 paxosctl health -t 5s
+		wait_until 120 paxosctl health --store-timeout 5s
 	done
 	kill -TERM "$crowd"
 	wait "$crowd" || fail "$(cat faults)"

@@ -28,7 +28,7 @@ teardown()
 
 try_put()
 {
-	paxosctl put -t 5s "$1" "$2"
+	paxosctl put --store-timeout 5s "$1" "$2"
 }
 
 # serves KEY: wait until the cluster accepts a write of KEY.
@@ -85,7 +85,7 @@ start_third()
 	head -c 500000 /dev/zero | tr '\0' x >large
 	while ! is_gone "$pid_c"; do
 		((++key < 200)) || fail 'it never fills' || return 1
-		paxosctl put -t 5s "k$key" <large >/dev/null || true
+		paxosctl put --store-timeout 5s "k$key" <large >/dev/null || true
 	done
 	ended c
 	assert_status 74
@@ -216,8 +216,8 @@ damage_record()
 		for i in {1..70}; do # more than one message holds
 			serves "between$i"
 		done
-		paxosctl move-leader -t 2m a
-		paxosctl move-leader -t 2m b
+		paxosctl move-leader --store-timeout 2m a
+		paxosctl move-leader --store-timeout 2m b
 		serves second-to-find
 		serves last
 		has last
@@ -253,7 +253,7 @@ damage_record()
 
 put_large()
 {
-	paxosctl put -t 1m key <large
+	paxosctl put --store-timeout 1m key <large
 }
 
 @test "disk: a single member with a corrupt log record exits, and can be restored" {
@@ -288,8 +288,8 @@ put_large()
 	start_third
 	has easy-to-find
 	export HOLDFAST_STORE=http://$net.3:2379
-	paxosctl member remove -t 2m a
-	paxosctl member remove -t 2m b
+	paxosctl member remove --store-timeout 2m a
+	paxosctl member remove --store-timeout 2m b
 	serves alone
 	end_member c
 	start_third
@@ -321,7 +321,7 @@ put_large()
 				continue
 			fi
 			assert_status 0
-			run_tool paxosctl put -t 1s -s "http://$net.3:2379" alone yes
+			run_tool paxosctl put --store-timeout 1s -s "http://$net.3:2379" alone yes
 			[ "$status" -ne 0 ]
 			stop_member c
 		done
@@ -376,7 +376,7 @@ returns_nothing_wrong()
 {
 	local printed
 
-	printed=$(paxosctl get -t 1s -s "http://$net.1:2379,http://$net.2:2379" "$1" 2>&1) ||
+	printed=$(paxosctl get --store-timeout 1s -s "http://$net.1:2379,http://$net.2:2379" "$1" 2>&1) ||
 		[ $? != 1 ] || fail "$1 is gone" || return 1
 	[[ $printed == "$1" || $printed == paxosctl:* ]] || fail "$1 is $printed"
 }
@@ -389,7 +389,7 @@ read_all()
 	for host in 1 2 3; do
 		for key; do
 			wait_until 120 reads "http://$net.$host:2379" "$key" "$key" ||
-				fail "$(tail -n 20 ./?.log; paxosctl status -t 5s)" || return 1
+				fail "$(tail -n 20 ./?.log; paxosctl status --store-timeout 5s)" || return 1
 		done
 	done
 }
@@ -460,8 +460,8 @@ stop_in_step()
 	for protocol in $(protocols_here); do
 		launch_three --protocol "$protocol"
 		serves first
-		paxosctl put -t 1m gone yes
-		paxosctl del -t 1m gone
+		paxosctl put --store-timeout 1m gone yes
+		paxosctl del --store-timeout 1m gone
 		paxosctl bench put --count 300 --clients 8 --key-prefix many/ --no-progress
 		serves last
 		has last
@@ -472,8 +472,8 @@ stop_in_step()
 		paxosd -d new -l "$net.4:2379" 2>d.log 3>&- 4>&- &
 		echo "$!" >>pids
 		wait_until 60 reads "http://$net.4:2379" first first
-		assert_equal "$(paxosctl get -t 1m -s "http://$net.4:2379" last)" last
-		run_tool paxosctl get -t 1m -s "http://$net.4:2379" gone
+		assert_equal "$(paxosctl get --store-timeout 1m -s "http://$net.4:2379" last)" last
+		run_tool paxosctl get --store-timeout 1m -s "http://$net.4:2379" gone
 		assert_status 1
 		stop_members
 		rm -r new
@@ -494,7 +494,7 @@ stop_in_step()
 			[ "${names[i]}" = "$leading" ] && host=$i || stop_member "${names[i]}"
 		done
 		for i in {1..12}; do
-			paxosctl put -t 1s -s "http://$net.$host:2379" "cut$i" x >/dev/null 2>&1 &
+			paxosctl put --store-timeout 1s -s "http://$net.$host:2379" "cut$i" x >/dev/null 2>&1 &
 		done
 		wait_until 60 has_no_jobs_of put
 		stop_member "$leading"
@@ -504,7 +504,7 @@ stop_in_step()
 		serves second
 		launch "$leading" "$host"
 		wait_until 120 reads "http://$net.$host:2379" second second
-		run_tool paxosctl get -t 1m -p cut
+		run_tool paxosctl get --store-timeout 1m -p cut
 		assert_status 1
 		stop_members
 		run_tool paxosctl restore "$leading.paxosd" new
@@ -513,7 +513,7 @@ stop_in_step()
 		paxosd -d new -l "$net.4:2379" 2>d.log 3>&- 4>&- &
 		echo "$!" >>pids
 		wait_until 60 reads "http://$net.4:2379" second second
-		run_tool paxosctl get -t 1m -s "http://$net.4:2379" -p cut
+		run_tool paxosctl get --store-timeout 1m -s "http://$net.4:2379" -p cut
 		assert_status 1
 		stop_members
 		rm -r new

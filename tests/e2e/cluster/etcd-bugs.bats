@@ -22,14 +22,14 @@ start_one()
 	choose_net
 	launch one 1 --new
 	export HOLDFAST_STORE=http://$net.1:2379
-	wait_until 120 paxosctl put -t 5s ready yes
+	wait_until 120 paxosctl put --store-timeout 5s ready yes
 }
 
 again()
 {
 	stop_member one
 	launch one 1
-	wait_until 120 paxosctl get -t 5s ready
+	wait_until 120 paxosctl get --store-timeout 5s ready
 }
 
 # post PATH BODY: send a request to the first server. Keys and values are in base64.
@@ -91,12 +91,12 @@ agree()
 
 	for protocol in $(protocols_here); do
 		launch_three --protocol "$protocol"
-		wait_until 120 paxosctl put -t 5s ready yes
+		wait_until 120 paxosctl put --store-timeout 5s ready yes
 		paxosctl bench put --clients 16 --duration 1h --no-progress >result 2>&1 3>&- 4>&- &
 		load=$!
 		echo "$load" >>pids
 		for name in 'a 1' 'b 2' 'c 3'; do
-			wait_until 120 paxosctl health -t 5s
+			wait_until 120 paxosctl health --store-timeout 5s
 			stop_member "${name% *}"
 			# shellcheck disable=SC2086 # a name and a host
 			launch $name
@@ -131,7 +131,7 @@ agree()
 	local user token root=''
 
 	launch_three
-	wait_until 120 paxosctl put -t 5s ready yes
+	wait_until 120 paxosctl put --store-timeout 5s ready yes
 	stop_member c
 	post /v3/auth/user/add '{"name":"root","password":"secret"}'
 	post /v3/auth/role/add '{"name":"root"}'
@@ -158,11 +158,11 @@ agree()
 
 	start_one
 	for _ in 1 2 3; do
-		paxosctl put -t 1m a 1
-		paxosctl del -t 1m a
+		paxosctl put --store-timeout 1m a 1
+		paxosctl del --store-timeout 1m a
 		before=$(revision)
 		# The last change is a deletion, so the compaction leaves no trace of it.
-		paxosctl compact -t 1m "$before"
+		paxosctl compact --store-timeout 1m "$before"
 		again
 		assert_equal "$(revision)" "$before"
 	done
@@ -172,11 +172,11 @@ agree()
 	local at
 
 	start_one
-	paxosctl put -t 1m a 1
-	paxosctl del -t 1m a
+	paxosctl put --store-timeout 1m a 1
+	paxosctl del --store-timeout 1m a
 	at=$(revision)
-	paxosctl compact -t 1m "$at"
-	paxosctl put -t 1m b 1
+	paxosctl compact --store-timeout 1m "$at"
+	paxosctl put --store-timeout 1m b 1
 	# The watch must deliver every event from that revision, or be canceled.
 	open_watch "$at"
 	close_watch 2
@@ -190,18 +190,18 @@ agree()
 	local old
 
 	start_one
-	paxosctl put -t 1m a 1
+	paxosctl put --store-timeout 1m a 1
 	old=$(revision)
-	paxosctl put -t 1m a 2
-	paxosctl compact -t 1m "$(revision)"
+	paxosctl put --store-timeout 1m a 2
+	paxosctl compact --store-timeout 1m "$(revision)"
 	post /v3/kv/txn '{"success":[{"request_put":{"key":"Yg==","value":"MQ=="}},
 		{"request_range":{"key":"YQ==","revision":'"$old"'}}]}' >printed
 	grep -q 'has been compacted' printed
-	assert_equal "$(paxosctl get -t 1m a)" 2
-	run_tool paxosctl get -t 1m b
+	assert_equal "$(paxosctl get --store-timeout 1m a)" 2
+	run_tool paxosctl get --store-timeout 1m b
 	assert_status 1
 	again
-	run_tool paxosctl get -t 1m b
+	run_tool paxosctl get --store-timeout 1m b
 	assert_status 1
 }
 
@@ -213,7 +213,7 @@ agree()
 	post /v3/kv/txn '{"success":[{"request_range":{"key":"YQ=="}},
 		{"request_put":{"key":"YQ==","value":"MQ=="}},
 		{"request_txn":{"success":[{"request_put":{"key":"Yg==","value":"MQ=="}}]}}]}'
-	paxosctl put -t 1m c 1
+	paxosctl put --store-timeout 1m c 1
 	open_watch $((at + 1))
 	close_watch 3
 	assert_equal "$(cut -f 3 seen | paste -s -d ,)" YQ==,Yg==,Yw==
@@ -242,10 +242,10 @@ agree()
 	kill -STOP "$watcher"
 	head -c 200000 /dev/zero | tr '\0' x >large
 	for number in $(seq 60); do
-		paxosctl put -t 1m a <large
+		paxosctl put --store-timeout 1m a <large
 	done
 	kill -CONT "$watcher"
-	paxosctl put -t 1m a last
+	paxosctl put --store-timeout 1m a last
 	# The server may disconnect the client, but the delivered events must have no gap.
 	wait_until 120 has_caught_up "$watcher"
 	jq -r '.result.events[]?.kv.mod_revision' events >seen 2>errors || true
@@ -265,7 +265,7 @@ has_caught_up()
 	at=$(revision)
 	open_watch $((at + 4))
 	for number in 1 2 3 4 5; do
-		paxosctl put -t 1m a "$number"
+		paxosctl put --store-timeout 1m a "$number"
 	done
 	close_watch 2
 	assert_equal "$(cut -f 2 seen | paste -s -d ,)" "$((at + 4)),$((at + 5))"
@@ -276,7 +276,7 @@ has_caught_up()
 
 	for protocol in $(protocols_here); do
 		launch_three --protocol "$protocol"
-		wait_until 120 paxosctl put -t 5s color old
+		wait_until 120 paxosctl put --store-timeout 5s color old
 		wait_until 120 find_leader
 		name=$leading
 		pid=pid_$name
@@ -285,7 +285,7 @@ has_caught_up()
 		# The stopped member accepts connections but never responds, so exclude it.
 		HOLDFAST_STORE=$(tr , '\n' <<<"$HOLDFAST_STORE" | grep -v "$net.$host:" |
 			paste -s -d ,)
-		wait_until 120 paxosctl put -t 5s color new
+		wait_until 120 paxosctl put --store-timeout 5s color new
 		curl -sS -m 60 "http://$net.$host:2379/v3/kv/range" -d '{"key":"Y29sb3I="}' \
 			>printed 3>&- 4>&- &
 		kill -CONT "${!pid}"

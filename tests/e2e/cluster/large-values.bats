@@ -24,14 +24,14 @@ peak()
 # put_large COUNT: write COUNT values of 1 MB to three keys, which are deleted afterward.
 put_large()
 {
-	paxosctl bench put -t 1m --clients 1 --count "$1" --key-count 3 --value-size 1000000 \
+	paxosctl bench put --store-timeout 1m --clients 1 --count "$1" --key-count 3 --value-size 1000000 \
 		--no-progress
 }
 
 # Write small values until all_were_put is called. The clients fail over if a member refuses them.
 put_small()
 {
-	paxosctl bench put -t 1m --clients 6 --rate 100 --duration 1h --value-size 100 \
+	paxosctl bench put --store-timeout 1m --clients 6 --rate 100 --duration 1h --value-size 100 \
 		--no-progress >small 3>&- 4>&- &
 	putter=$!
 	echo "$putter" >>pids
@@ -56,12 +56,12 @@ epoch()
 	for protocol in $(protocols_here); do
 		# Only the log grows, and a busy machine causes no election.
 		launch_three --protocol "$protocol" --keep-revisions 4 --election 5s
-		wait_until 120 paxosctl put -t 5s first yes
+		wait_until 120 paxosctl put --store-timeout 5s first yes
 		stop_member c # it may be the leader
-		paxosctl put -t 1m second yes
+		paxosctl put --store-timeout 1m second yes
 		before=$(epoch)
 		put_large 100
-		paxosctl put -t 1m last yes
+		paxosctl put --store-timeout 1m last yes
 		echo "$protocol: $(peak a) and $(peak b) MiB"
 		[ "$HOLDFAST_MODE" != release ] || (($(peak a) < 90 && $(peak b) < 90))
 		put_small
@@ -110,10 +110,10 @@ all_are_seen()
 	launch one 1 --new
 	export HOLDFAST_STORE=http://$net.1:2379
 	head -c 1000000 /dev/zero | tr '\0' x >large
-	at=$(paxosctl put -t 1m ready yes)
+	at=$(paxosctl put --store-timeout 1m ready yes)
 	open_watchers 10 $((at + 1))
 	for number in $(seq 24); do
-		paxosctl put -t 1m "k$number" <large
+		paxosctl put --store-timeout 1m "k$number" <large
 	done
 	# A client that reads gets every event promptly and does not retain what it has printed.
 	paxosctl watch --from-rev $((at + 1)) -p '' >all 3>&- 4>&- &

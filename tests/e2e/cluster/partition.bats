@@ -52,13 +52,13 @@ on_cluster()
 # takes URL VALUE: succeed if the servers accept a write.
 takes()
 {
-	paxosctl put -t 2s -s "$1" key "$2"
+	paxosctl put --store-timeout 2s -s "$1" key "$2"
 }
 
 # has URL VALUE: succeed if a linearizable read returns VALUE.
 has()
 {
-	assert_equal "$(paxosctl get -t 2s -s "$1" key)" "$2"
+	assert_equal "$(paxosctl get --store-timeout 2s -s "$1" key)" "$2"
 }
 
 leads()
@@ -69,7 +69,7 @@ leads()
 # Succeed if the member reports that there is no leader, rather than only a timeout.
 says_no_leader()
 {
-	paxosctl put -t 2s -s "$1" key never 2>&1 | grep -q 'no leader'
+	paxosctl put --store-timeout 2s -s "$1" key never 2>&1 | grep -q 'no leader'
 }
 
 leader_cut_off()
@@ -86,15 +86,15 @@ leader_cut_off()
 	wait_until 60 takes "$others" after
 
 	# The isolated member returns the old value only with --stale, and accepts no writes.
-	run_tool paxosctl get -t 500ms -s "$url" key
+	run_tool paxosctl get --store-timeout 500ms -s "$url" key
 	assert_status 69
 	assert_equal "$(paxosctl get --stale -s "$url" key)" before
 	wait_until 60 says_no_leader "$url"
 	# The status is 120 if the timeout expired in the middle of a response.
-	run_tool paxosctl put -t 500ms -s "$url" key never
+	run_tool paxosctl put --store-timeout 500ms -s "$url" key never
 	[ "$status" = 120 ] || assert_status 69
 	# Clients fail over to the other members.
-	assert_equal "$(paxosctl get -t 1m -s "$url,$others" key)" after
+	assert_equal "$(paxosctl get --store-timeout 1m -s "$url,$others" key)" after
 
 	network heal '*' '*'
 	wait_until 60 has "$url" after
@@ -140,7 +140,7 @@ slow_member_needs_no_snapshot()
 	for round in {1..12}; do
 		index=$(applied_by "$slow")
 		for _ in {1..10}; do
-			paxosctl put -t 1m -s "$others" "key$round" <value
+			paxosctl put --store-timeout 1m -s "$others" "key$round" <value
 		done
 		wait_until 60 has_applied_or_failed "$slow" $((index + 1))
 	done
@@ -155,7 +155,7 @@ slow_member_needs_no_snapshot()
 
 lists()
 {
-	paxosctl member -t 5s -s "$1" | grep -q "$2"
+	paxosctl member --store-timeout 5s -s "$1" | grep -q "$2"
 }
 
 # An isolated member has missed the new member, so it must not present its list as current.
@@ -166,9 +166,9 @@ newcomer_is_known()
 	wait_until 60 takes "$HOLDFAST_STORE" first
 	alone=$(url_of n1)
 	network cut n1 '*'
-	paxosctl member add -t 2m -s "$(urls_without n1)" n4 "$new"
+	paxosctl member add --store-timeout 2m -s "$(urls_without n1)" n4 "$new"
 	wait_until 60 lists "$alone,$(urls_without n1)" "$new"
-	run_tool paxosctl member -t 5s -s "$alone"
+	run_tool paxosctl member --store-timeout 5s -s "$alone"
 	assert_status 69
 	assert_equal "$(wc -l <<<"$output")" 3
 	assert_stderr_has 'may be stale'
@@ -212,8 +212,8 @@ large_put()
 	wait_until 60 takes "$HOLDFAST_STORE" first
 	head -c 1000000 /dev/zero | tr '\0' x >large
 	network slow '*' '*' 1250000 5 0
-	paxosctl put -t 2m value <large
-	paxosctl get -t 2m --raw value | cmp - large
+	paxosctl put --store-timeout 2m value <large
+	paxosctl get --store-timeout 2m --raw value | cmp - large
 }
 
 @test "partition: a large value crosses slow links" {

@@ -16,7 +16,7 @@ teardown()
 
 put_at_c()
 {
-	paxosctl put -t 5s -s "http://$net.3:2379" color red
+	paxosctl put --store-timeout 5s -s "http://$net.3:2379" color red
 }
 
 # Copy the directory of c at one instant, without stopping the member.

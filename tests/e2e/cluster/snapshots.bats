@@ -20,7 +20,7 @@ teardown()
 
 write_megabytes()
 {
-	paxosctl bench put -t 1m --clients 1 --count "$1" --value-size 1000000 >/dev/null
+	paxosctl bench put --store-timeout 1m --clients 1 --count "$1" --value-size 1000000 >/dev/null
 }
 
 has_snapshots()
@@ -43,8 +43,8 @@ has_snapshots()
 	wait_until 120 test -s hung
 	write_megabytes 70 # the new leader cannot continue from that snapshot
 	wait_until 120 find_leader
-	paxosctl move-leader -t 1m "$(tr ab ba <<<"$leading")"
-	paxosctl bench put -t 1m --clients 1 --count 200
+	paxosctl move-leader --store-timeout 1m "$(tr ab ba <<<"$leading")"
+	paxosctl bench put --store-timeout 1m --clients 1 --count 200
 	rm hung
 	wait_until 120 paxosctl put color green
 	wait_until 120 reads "http://$net.3:2379" color green
@@ -86,7 +86,7 @@ ticks()
 has_ticked()
 {
 	truncate -s +10 slept
-	paxosctl put -t 1m color red && (($(ticks) >= $1))
+	paxosctl put --store-timeout 1m color red && (($(ticks) >= $1))
 }
 
 @test "leases: a long lease ends although the member restarts within each TTL" {
@@ -95,7 +95,7 @@ has_ticked()
 	export SUSPENDED_HOST=$PWD/slept
 	eval "paxosd() { LD_PRELOAD=$PWD/suspended_host.so exec '$(command -v paxosd)' \"\$@\"; }"
 	start_alone
-	paxosctl put -t 1m --ttl 50m key value
+	paxosctl put --store-timeout 1m --ttl 50m key value
 	for count in 2 4; do
 		truncate -s +590 slept
 		wait_until 60 has_ticked $((count - 1))
@@ -106,7 +106,7 @@ has_ticked()
 	wait_until 60 has_ticked 4 # the leader then ages its timers
 	reads "$HOLDFAST_STORE" key value
 	truncate -s +1300 slept # 30 minutes are proven, so 20 remain
-	wait_until 60 eval 'paxosctl get -t 1m key; (($? == 1))'
+	wait_until 60 eval 'paxosctl get --store-timeout 1m key; (($? == 1))'
 }
 
 # Each log entry lets a compaction process 1,024 changes, so the second compaction here needs 58
@@ -115,13 +115,13 @@ has_ticked()
 	launch_three
 	wait_until 120 paxosctl put color red
 	"$HOLDFAST_BUILD/tests/lib/fill_store" "$HOLDFAST_STORE" 60000 old/ '' ''
-	before=$(paxosctl put -t 1m color red)
-	paxosctl del -t 1m --prefix old/
-	paxosctl compact -t 1m $((before + 1))
-	paxosctl bench put -t 1m --clients 1 --count 130 >/dev/null # finishes that compaction
-	paxosctl compact -t 1m "$(paxosctl put -t 1m color blue)"
+	before=$(paxosctl put --store-timeout 1m color red)
+	paxosctl del --store-timeout 1m --prefix old/
+	paxosctl compact --store-timeout 1m $((before + 1))
+	paxosctl bench put --store-timeout 1m --clients 1 --count 130 >/dev/null # finishes that compaction
+	paxosctl compact --store-timeout 1m "$(paxosctl put --store-timeout 1m color blue)"
 	write_megabytes 34
-	paxosctl snapshot -t 1m backup
+	paxosctl snapshot --store-timeout 1m backup
 	for name in a b c; do
 		wait_until 120 has_snapshots "$name" 1
 	done
@@ -137,5 +137,5 @@ has_ticked()
 	paxosctl restore backup default.paxosd
 	launch default 1
 	wait_until 120 reads "http://$net.1:2379" color blue
-	run -1 paxosctl get -t 1m -s "http://$net.1:2379" --prefix old/
+	run -1 paxosctl get --store-timeout 1m -s "http://$net.1:2379" --prefix old/
 }

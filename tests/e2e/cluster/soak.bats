@@ -23,7 +23,7 @@ soak()
 	local all
 
 	start_network --protocol "$1"
-	wait_until 60 paxosctl put -t 5s ready yes
+	wait_until 60 paxosctl put --store-timeout 5s ready yes
 	guests >guests.log 2>&1 3>&- 4>&- &
 	all=$!
 	survive 1000 1 "$2"

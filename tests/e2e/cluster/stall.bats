@@ -17,7 +17,7 @@ teardown()
 
 have_announced_urls()
 {
-	assert_equal "$(paxosctl member -t 5s | grep -c ":2379")" 3
+	assert_equal "$(paxosctl member --store-timeout 5s | grep -c ":2379")" 3
 }
 
 # launch_stallable OPTION...: start a, b and c, and set $leading. While the file NAME.hung exists,
@@ -76,7 +76,7 @@ assert_refuses()
 		wait_until 60 has_other_leader "$sick"
 		wait_until 60 metric_is "$(url_of "$sick")" etcd_server_is_leader 0
 		assert_refuses "$sick"
-		paxosctl put -t 1m k "$protocol"
+		paxosctl put --store-timeout 1m k "$protocol"
 
 		rm "$sick.hung"
 		wait_until 120 paxosctl health
@@ -95,11 +95,11 @@ assert_refuses()
 	touch "$sick.hung"
 	wait_until 60 is_stalled "$sick"
 	assert_refuses "$sick"
-	run_tool paxosctl health -t 500ms -s "$(url_of "$sick")"
+	run_tool paxosctl health --store-timeout 500ms -s "$(url_of "$sick")"
 	assert_status 1
 	assert_stderr_has 'the disk is stalled'
-	wait_until 60 paxosctl health -t 500ms --without "$sick"
-	run_tool paxosctl health -t 1s --without "$other"
+	wait_until 60 paxosctl health --store-timeout 500ms --without "$sick"
+	run_tool paxosctl health --store-timeout 1s --without "$other"
 	[ "$status" != 0 ]
 }
 
@@ -112,7 +112,7 @@ assert_refuses()
 	for name in a b c; do
 		wait_until 60 is_stalled "$name"
 	done
-	paxosctl put -t 1m -s "$(url_of "$leading")" k v 3>&- &
+	paxosctl put --store-timeout 1m -s "$(url_of "$leading")" k v 3>&- &
 	put=$!
 	wait_until 60 metric_exceeds "$(url_of "$leading")" etcd_server_proposals_failed_total 0
 	# If the other disks recovered first, the leader would be right to hand over.

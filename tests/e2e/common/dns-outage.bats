@@ -34,7 +34,7 @@ has_asked_twice()
 	is_unavailable dcount get -s redis://a.test x
 	compile_preload silent_names
 	run_tool timeout -s KILL 30 env LD_PRELOAD="$PWD/silent_names.so" \
-		dcount get -t 100ms -s redis://a.test x
+		dcount get --store-timeout 100ms -s redis://a.test x
 	assert_status 69
 	assert_stderr_has 'the name lookup timed out'
 }

@@ -121,20 +121,20 @@ set_format()
 @test "formats: a newer PostgreSQL store is refused" {
 	needs_program "$POSTGRES_BIN/postgres"
 	postgres_start
-	dcount incr -s "$STORE" -t 60s visits
+	dcount incr -s "$STORE" --store-timeout 60s visits
 	postgres_sql 'ALTER FUNCTION holdfast.request_v1 RENAME TO request_v2'
-	run -69 dcount incr -s "$STORE" -t 60s visits
+	run -69 dcount incr -s "$STORE" --store-timeout 60s visits
 	[[ $output == *'not a store of this version'* ]]
 	postgres_sql 'ALTER FUNCTION holdfast.request_v2 RENAME TO request_v1'
-	assert_equal "$(dcount get -s "$STORE" -t 60s visits)" 1
+	assert_equal "$(dcount get -s "$STORE" --store-timeout 60s visits)" 1
 }
 
 @test "formats: a newer Redis store is refused" {
 	needs_program redis-server
 	redis_start
-	dcount incr -s "$STORE" -t 60s visits
+	dcount incr -s "$STORE" --store-timeout 60s visits
 	redis_cli primary hset '{holdfast}:head' format 2
-	run -69 dcount incr -s "$STORE" -t 60s visits
+	run -69 dcount incr -s "$STORE" --store-timeout 60s visits
 	[[ $output == *'another version'* ]]
 }
 
@@ -255,7 +255,7 @@ page_checksum()
 	refuses $segment 'unsupported format 5' paxosd --data raft -l 127.0.0.1:0
 	cp meta raft/meta
 	soon_after start_joined --data raft -l 127.0.0.1:0
-	assert_equal "$(dcount get -t 60s visits)" 42
+	assert_equal "$(dcount get --store-timeout 60s visits)" 42
 	finish
 	cmp -n 64 $segment intact
 }
@@ -265,6 +265,6 @@ page_checksum()
 	unpack_sample rc.4 postgres-first-schema
 	postgres_start
 	postgres_psql "$STORE" -f dump.sql
-	run -69 dcount get -s "$STORE" -t 60s visits
+	run -69 dcount get -s "$STORE" --store-timeout 60s visits
 	assert_output_has 'rc.8 or older'
 }

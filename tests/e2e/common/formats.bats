@@ -20,14 +20,14 @@ teardown()
 # Check the records that fill_store has written to $HOLDFAST_STORE.
 check_store()
 {
-	assert_equal "$(paxosctl get -t 60s color)" blue
-	assert_equal "$(paxosctl get -t 60s -j color | jq .version)" 2
+	assert_equal "$(paxosctl get --store-timeout 60s color)" blue
+	assert_equal "$(paxosctl get --store-timeout 60s -j color | jq .version)" 2
 	assert_equal "$(paxosctl decide --store-timeout 60s winner)" alice
-	assert_equal "$(dcount get -t 60s visits)" "${1:-41}"
-	assert_equal "$(dcount next -t 60s --id order-1 invoice)" 1
-	assert_equal "$(dcount next -t 60s invoice)" 3
+	assert_equal "$(dcount get --store-timeout 60s visits)" "${1:-41}"
+	assert_equal "$(dcount next --store-timeout 60s --id order-1 invoice)" 1
+	assert_equal "$(dcount next --store-timeout 60s invoice)" 3
 
-	once status -t 60s -j greet | jq -e '[.state, .code, .time, .host, .until, .attempts] ==
+	once status --store-timeout 60s -j greet | jq -e '[.state, .code, .time, .host, .until, .attempts] ==
 		["done", 0, "2026-01-01T00:00:00Z", "fixture", null, 1] and .pid > 0'
 	run_tool once -q --store-timeout 60s --status-fd 9 greet -- \
 		sh -c 'echo hello; echo warning >&2' \
@@ -35,11 +35,11 @@ check_store()
 	assert_output_is hello
 	assert_stderr_is warning
 	jq -e '.result == "replayed"' result
-	assert_equal "$(once steps -t 60s release | cut -f 1-3 | xargs)" \
+	assert_equal "$(once steps --store-timeout 60s release | cut -f 1-3 | xargs)" \
 		'build done 0 ship failed 1'
-	assert_equal "$(once show -t 60s release build)" built
+	assert_equal "$(once show --store-timeout 60s release build)" built
 
-	assert_equal "$(dlock list -t 60s restart | cut -f 2,4,7 | xargs)" 'failed fixture false'
+	assert_equal "$(dlock list --store-timeout 60s restart | cut -f 2,4,7 | xargs)" 'failed fixture false'
 	(($(dlock --store-timeout 60s other -- printenv DLOCK_TOKEN) > $(cat token)))
 }
 
@@ -122,10 +122,10 @@ open_variables()
 check_member()
 {
 	start_joined --data "$1" -l 127.0.0.1:0
-	[ "$1" != restored ] || paxosctl accept-loss -t 60s
+	[ "$1" != restored ] || paxosctl accept-loss --store-timeout 60s
 	check_store "$2"
-	assert_equal "$(paxosctl user list -t 60s) $(paxosctl role list -t 60s)" 'alice reader'
-	assert_equal "$(paxosctl get -t 60s protocol)" "$3"
+	assert_equal "$(paxosctl user list --store-timeout 60s) $(paxosctl role list --store-timeout 60s)" 'alice reader'
+	assert_equal "$(paxosctl get --store-timeout 60s protocol)" "$3"
 	finish
 }
 
@@ -148,8 +148,8 @@ open_member()
 {
 	soon_after start_joined --data data -l 127.0.0.1:0 --listen-peer 127.0.0.1:0 -k key
 	grep 'ready name=a ' log
-	paxosctl member list -t 60s | grep -F 192.0.2.1:2380
-	assert_equal "$(soon_after dcount get -t 60s sharded)" 12
+	paxosctl member list --store-timeout 60s | grep -F 192.0.2.1:2380
+	assert_equal "$(soon_after dcount get --store-timeout 60s sharded)" 12
 }
 
 @test "formats: a list of members, and a counter with shards" {
@@ -163,8 +163,8 @@ open_postgres()
 	# The server has the real time, so the lease of the decision would have expired.
 	postgres_sql "UPDATE holdfast.leases SET deadline = now() + '1 day' WHERE NOT is_lock"
 	# The first request notices the restore, after which locks wait as they do after a failover.
-	paxosctl accept-loss -s "$STORE" -t 60s
-	paxosctl end-recovery -s "$STORE" -t 60s 1h # the installed functions have this verb
+	paxosctl accept-loss -s "$STORE" --store-timeout 60s
+	paxosctl end-recovery -s "$STORE" --store-timeout 60s 1h # the installed functions have this verb
 	postgres_sql "UPDATE holdfast.head SET recovery_end = '-infinity'"
 	HOLDFAST_STORE=$STORE check_store
 	soon_after tpc-coord outcome --store "$STORE" stored | grep -w committed
@@ -181,7 +181,7 @@ open_redis()
 {
 	redis_start
 	redis_cli primary --pipe <dump.resp
-	paxosctl get -s "$STORE" -t 60s color
+	paxosctl get -s "$STORE" --store-timeout 60s color
 	redis_cli primary hset '{holdfast}:head' recovery_end_ms 0
 	HOLDFAST_STORE=$STORE check_store
 	redis_stop

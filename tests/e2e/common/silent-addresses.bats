@@ -107,7 +107,7 @@ alert()
 	redis_start
 	store_port=$(free_port)
 	paxosd --new --data data -l "127.0.0.1:$store_port" 2>paxosd.log 3>&- 4>&- &
-	dcount incr -t 60 -s "http://127.0.0.1:$store_port" n
+	dcount incr --store-timeout 60 -s "http://127.0.0.1:$store_port" n
 	rpc_port=$(free_port)
 	printf '%s\n' '[method work]' 'command = true' 'allow = any' 'sync = no' >rpc.conf
 	rpc serve --insecure --listen "127.0.0.1:$rpc_port" --state-dir state --config rpc.conf \
@@ -130,10 +130,10 @@ alert()
 		2 1:   alert 30s
 		5 2 1: alert 30s
 		2 1:   ckcheck sum http://a.test:$port/file
-		2 3 1: dcount incr -t 60 -s postgres://test@a.test:$pg_port/postgres n
-		4 2 1: dcount incr -t 60 -s "postgres://test@/postgres?host=$list&port=$pg_port" n
-		2 1:   dcount incr -t 30 -s redis://a.test:$(redis_port primary) n
-		2 1:   dcount incr -t 30 -s http://localhost:$store_port n
+		2 3 1: dcount incr --store-timeout 60 -s postgres://test@a.test:$pg_port/postgres n
+		4 2 1: dcount incr --store-timeout 60 -s "postgres://test@/postgres?host=$list&port=$pg_port" n
+		2 1:   dcount incr --store-timeout 30 -s redis://a.test:$(redis_port primary) n
+		2 1:   dcount incr --store-timeout 30 -s http://localhost:$store_port n
 		2 1:   rpc call --no-input a.test:$rpc_port work
 	END
 	wait "${clients[@]}"

@@ -23,13 +23,13 @@ silent_store()
 
 @test "outage: a write that never got past the login is 69, not 120" {
 	silent_store authenticate
-	HOLDFAST_USER=a:b run -69 paxosctl put -t 300ms a 1
-	HOLDFAST_USER=a:b run -69 dcount incr -t 300ms a
+	HOLDFAST_USER=a:b run -69 paxosctl put --store-timeout 300ms a 1
+	HOLDFAST_USER=a:b run -69 dcount incr --store-timeout 300ms a
 }
 
 @test "outage: a write that was sent and not answered is 120" {
 	silent_store kv/
-	hold_clock_until unanswered run -120 paxosctl put -t 300ms a 1
+	hold_clock_until unanswered run -120 paxosctl put --store-timeout 300ms a 1
 }
 
 @test "outage: a lock whose lease was never granted is 69, not 120" {
@@ -42,10 +42,10 @@ silent_store()
 
 	for responses in '' '{"response_range":{}}' '{"response_txn":{}},{"response_txn":{}}'; do
 		silent_store kv/ "{$header,\"succeeded\":true,\"responses\":[$responses]}"
-		run -120 dcount incr -t 60s a
+		run -120 dcount incr --store-timeout 60s a
 	done
 	silent_store lease/grant "{$header}"
-	run -69 paxosctl lease grant -t 60s 1h
+	run -69 paxosctl lease grant --store-timeout 60s 1h
 }
 
 # Starts a member, and sets address to the fixed address on which it can be restarted.

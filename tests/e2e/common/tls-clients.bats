@@ -63,7 +63,7 @@ all_refuse()
 	local url
 
 	for url in "https://127.0.0.1:$port" "https://localhost:$port"; do
-		run_tool paxosctl put -t 1h -s "$url" "${@:2}" a 1
+		run_tool paxosctl put --store-timeout 1h -s "$url" "${@:2}" a 1
 		assert_status 77
 		assert_stderr_has "paxosctl: $url: $1"
 	done
@@ -131,7 +131,7 @@ start_nginx()
 # bats test_tags=ci
 @test "tls clients: a watch that refuses the server's certificate ends with status 77" {
 	serve self
-	run -77 paxosctl watch -t 1h --tls-ca ca.pem -s "https://127.0.0.1:$port" --from-rev 1 a
+	run -77 paxosctl watch --store-timeout 1h --tls-ca ca.pem -s "https://127.0.0.1:$port" --from-rev 1 a
 }
 
 @test "tls clients: an expired CA is distinguished from an expired server certificate" {

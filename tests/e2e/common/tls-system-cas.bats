@@ -64,8 +64,8 @@ assert_only_the_named_ca_is_trusted()
 
 	rm system/*
 	for command in "hbmon probe --once -t 60 $url" "ckcheck sum $url" \
-		"paxosctl get -t 60 -s ${url%/*} key" \
-		"dcount get -t 60 -s rediss://127.0.0.1:$port n"; do
+		"paxosctl get --store-timeout 60 -s ${url%/*} key" \
+		"dcount get --store-timeout 60 -s rediss://127.0.0.1:$port n"; do
 		# shellcheck disable=SC2086 # a list of words
 		{
 			run ! with_system_cas $command

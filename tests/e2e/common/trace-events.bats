@@ -45,7 +45,7 @@ traced()
 	local url shown
 
 	while read -r url shown; do
-		HOLDFAST_STORE=$url run ! dcount get --timeout 0.01 n
+		HOLDFAST_STORE=$url run ! dcount get --store-timeout 0.01 n
 		grep -F "store url=$shown source" trace || fail "$url" "$(cat trace)"
 		traced
 	done <<-END
@@ -62,7 +62,7 @@ traced()
 	local scheme
 
 	for scheme in redis http; do
-		run -69 dcount get --store "$scheme://127.0.0.1:1" --timeout 60 n
+		run -69 dcount get --store "$scheme://127.0.0.1:1" --store-timeout 60 n
 		traced 'connect address=127.0.0.1:1$' 'connect-failure reason=Connection refused' \
 			'store-failure reason=no ' 'retry of=store-request' \
 			'store-request type=run result=unavailable'
@@ -146,9 +146,9 @@ traced()
 @test "trace events: each server that libpq tries, and the code of an error" {
 	umask 022
 	postgres_start
-	dcount incr --store "${STORE/@/@127.0.0.1:1,}" --timeout 60 n
+	dcount incr --store "${STORE/@/@127.0.0.1:1,}" --store-timeout 60 n
 	traced 'connect library=libpq .*port=1$' "connect .*port=$(<"$POSTGRES_DIR/primary.port")"
-	run ! dcount incr --store "${STORE/app@/PLANTED@}" --timeout 60 n
+	run ! dcount incr --store "${STORE/app@/PLANTED@}" --store-timeout 60 n
 	traced 'postgres-error sqlstate=28000' 'store-failure reason=access denied'
 }
 

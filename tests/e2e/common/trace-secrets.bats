@@ -109,12 +109,12 @@ use_store()
 		for scheme in {http,https,redis,postgres,htp}:// ''; do
 			# libpq would look up a part of such a password as a host name.
 			[[ $scheme$login != postgres*:*:*[/@]* ]] || continue
-			traced '[1-9]*' dcount get --timeout 0.05 --store "$scheme$login@$offline" n
+			traced '[1-9]*' dcount get --store-timeout 0.05 --store "$scheme$login@$offline" n
 		done
 		traced '[1-9]*' hbmon probe --once "http://$login@$offline/PLANTED"
 	done
 	for url in {http,redis,postgres}://$offline{,/0}'?password=PLANTED' password=PLANTED; do
-		traced '[1-9]*' dcount get --timeout 0.05 --store "$url" n
+		traced '[1-9]*' dcount get --store-timeout 0.05 --store "$url" n
 	done
 }
 
@@ -122,7 +122,7 @@ use_store()
 	unshare -rn true || skip_denied namespaces
 	for login in PLANTED{/PLANTED,:12/PLANTED,'?x','#x'} u:PLANTED@PLANTED; do
 		for scheme in http redis postgres; do
-			run ! unshare -rn dcount get --timeout 0.05 \
+			run ! unshare -rn dcount get --store-timeout 0.05 \
 				--store "$scheme://$login@127.0.0.1:1" n
 		done
 		run ! unshare -rn hbmon probe --once "http://$login@127.0.0.1:1/"
@@ -162,7 +162,7 @@ use_store()
 	printf 'Server: PLANTED\r\n%.0s' {1..2000} >body
 	traced 0 hbmon probe --once --body-file body "$origin/accept"
 	traced 0 ckcheck sum "$login/PLANTED?PLANTED"
-	traced '[1-9]*' paxosctl get -t 1 --store "$origin" name
+	traced '[1-9]*' paxosctl get --store-timeout 1 --store "$origin" name
 	traced 2 hbmon probe --once --proxy http://PLANTED:PLANTED@127.0.0.1:1 "$origin"
 	https_proxy=PLANTED:PLANTED@127.0.0.1:1 traced '[02]' hbmon probe --once "$origin/PLANTED"
 	write_private hbmon.conf '[receiver r]' 'type = webhook' 'tls-ca = ca.pem' \
@@ -272,7 +272,7 @@ use_store()
 	for rest in {,/0}{{\,,\;,\&,' '}password=,\#,:,' -a '}PLANTED \
 		'?host=a;password=PLANTED'; do
 		for scheme in http redis postgres; do
-			run ! unshare -rn dcount get --timeout 0.05 --store "$scheme://a$rest" n
+			run ! unshare -rn dcount get --store-timeout 0.05 --store "$scheme://a$rest" n
 		done
 	done
 	assert_clean daemon.trace tpc-coord

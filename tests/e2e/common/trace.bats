@@ -22,7 +22,7 @@ setup()
 	run ! tpc-coord run --log log -v x=PLANTED plan
 	grep 'participant-answer name=a' trace
 	for url in {redis,postgres,http}://u:PLANTED@127.0.0.1:1 PLANTED:PLANTED@host; do
-		HOLDFAST_USER=u:PLANTED run ! dcount get --timeout 0.1 --store "$url" n
+		HOLDFAST_USER=u:PLANTED run ! dcount get --store-timeout 0.1 --store "$url" n
 	done
 	grep 'store url=local:.* source=HOLDFAST_STORE' trace
 	grep 'supervise program=echo' trace

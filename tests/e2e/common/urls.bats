@@ -9,12 +9,12 @@ load ../../lib/common
 # Each row has a scheme, the exit status when the server is down, and a command.
 rows=(
 	'http 69 dlock -n --store-timeout 100ms --store URL name -- true'
-	'https 69 paxosctl get --timeout 100ms --store URL,URL key'
+	'https 69 paxosctl get --store-timeout 100ms --store URL,URL key'
 	'redis 69 once --store-timeout 100ms --store URL key -- true'
-	'rediss 69 dcount next --timeout 100ms --store URL name'
-	'postgres 69 paxosctl health --timeout 100ms --store URL'
-	'postgresql 69 paxosctl get --timeout 100ms --store URL key'
-	'http 69 paxosctl member add --timeout 100ms --store http://127.0.0.1:1 name URL'
+	'rediss 69 dcount next --store-timeout 100ms --store URL name'
+	'postgres 69 paxosctl health --store-timeout 100ms --store URL'
+	'postgresql 69 paxosctl get --store-timeout 100ms --store URL key'
+	'http 69 paxosctl member add --store-timeout 100ms --store http://127.0.0.1:1 name URL'
 	'http 75 tpc-coord recover --log log --store URL'
 	'http 2 hbmon probe --once URL'
 	'tcp 2 hbmon probe --once URL'

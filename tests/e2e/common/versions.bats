@@ -51,7 +51,7 @@ launch_pair()
 	launch_pair
 	logs a.log member
 	logs b.log member
-	run ! paxosctl put -t 1s -s "http://$net.1:2379" color red
+	run ! paxosctl put --store-timeout 1s -s "http://$net.1:2379" color red
 }
 
 @test "versions: a member with a key does not blame the key for another version's hello" {

@@ -29,7 +29,7 @@ after_days()
 
 count_leases()
 {
-	paxosctl get -t 60s -j --prefix holdfast/count-call/ | jq -r .lease | sort -u | wc -l
+	paxosctl get --store-timeout 60s -j --prefix holdfast/count-call/ | jq -r .lease | sort -u | wc -l
 }
 
 @test "dcount: an ID lasts for 30 days" {
@@ -43,14 +43,14 @@ count_leases()
 @test "dcount: IDs share a lease, unless they are kept only briefly" {
 	start --data data
 	for name in a b c; do
-		dcount next -t 60s --id 1 $name
-		dcount incr -t 60s --id 2 $name
+		dcount next --store-timeout 60s --id 1 $name
+		dcount incr --store-timeout 60s --id 2 $name
 	done
-	run -1 dcount limit -t 60s --id 3 a 0
-	dcount del -t 60s c
+	run -1 dcount limit --store-timeout 60s --id 3 a 0
+	dcount del --store-timeout 60s c
 	assert_equal "$(count_leases)" 1
-	assert_equal "$(dcount next -t 60s --id 1 a)" 1
-	dcount incr -t 60s --id 4 --keep-for 1d a
+	assert_equal "$(dcount next --store-timeout 60s --id 1 a)" 1
+	dcount incr --store-timeout 60s --id 4 --keep-for 1d a
 	assert_equal "$(count_leases)" 2
 }
 
@@ -61,28 +61,28 @@ count_leases()
 	redis_start 'appendfsync no'
 	# shellcheck disable=SC2153 # redis_start sets it
 	export HOLDFAST_STORE=$STORE
-	dcount next -t 60s --id 1 invoice
-	lease=$(paxosctl get -t 60s -j --prefix holdfast/count-call/ | jq -r .lease)
+	dcount next --store-timeout 60s --id 1 invoice
+	lease=$(paxosctl get --store-timeout 60s -j --prefix holdfast/count-call/ | jq -r .lease)
 	seq -f "zadd {holdfast}:attached 0 $lease:filler%g" 10000 | redis_cli primary >/dev/null
-	assert_equal "$(dcount next -t 60s --id 2 invoice)" 2
+	assert_equal "$(dcount next --store-timeout 60s --id 2 invoice)" 2
 	assert_equal "$(count_leases)" 2
 }
 
 @test "dcount: a user who may access only one counter can use IDs and a block file" {
 	start --data data
-	echo secret | paxosctl user add -t 60s root
-	echo secret | paxosctl user add -t 60s app
-	paxosctl role add -t 60s root
-	paxosctl role add -t 60s app
-	paxosctl user grant-role -t 60s root root
-	paxosctl user grant-role -t 60s app app
-	paxosctl role grant-permission -t 60s --prefix app readwrite holdfast/count/invoice
-	paxosctl role grant-permission -t 60s --prefix app readwrite holdfast/count-call/invoice
-	paxosctl auth enable -t 60s
+	echo secret | paxosctl user add --store-timeout 60s root
+	echo secret | paxosctl user add --store-timeout 60s app
+	paxosctl role add --store-timeout 60s root
+	paxosctl role add --store-timeout 60s app
+	paxosctl user grant-role --store-timeout 60s root root
+	paxosctl user grant-role --store-timeout 60s app app
+	paxosctl role grant-permission --store-timeout 60s --prefix app readwrite holdfast/count/invoice
+	paxosctl role grant-permission --store-timeout 60s --prefix app readwrite holdfast/count-call/invoice
+	paxosctl auth enable --store-timeout 60s
 	export HOLDFAST_USER=app:secret
 	for number in 2 3; do
-		assert_equal "$(dcount next -t 60s --id a invoice)" 1
-		assert_equal "$(dcount next -t 60s -f block invoice)" $number
+		assert_equal "$(dcount next --store-timeout 60s --id a invoice)" 1
+		assert_equal "$(dcount next --store-timeout 60s -f block invoice)" $number
 	done
 }
 
@@ -103,8 +103,8 @@ count_leases()
 @test "dcount next: a block file follows its store to another URL, and outlasts an outage" {
 	assert_equal "$(dcount next -f block ticket)" 1
 	start --data data
-	paxosctl copy -t 60s local:store.db "$HOLDFAST_STORE"
-	assert_equal "$(dcount next -t 60s -f block ticket)" 2
+	paxosctl copy --store-timeout 60s local:store.db "$HOLDFAST_STORE"
+	assert_equal "$(dcount next --store-timeout 60s -f block ticket)" 2
 	finish
 	assert_equal "$(dcount next -f block ticket)" 3
 }

@@ -19,7 +19,7 @@ remember_ids()
 		prefix = b"holdfast/count-call/%s\0" % sys.argv[1].encode()
 		lines = ["put %s 31" % (prefix + b"%d" % i).hex() for i in range(int(sys.argv[2]))]
 		for i in range(0, len(lines), 120):
-		    subprocess.run(["paxosctl", "txn", "-t", "1m", "--hex"], check=True, text=True,
+		    subprocess.run(["paxosctl", "txn", "--store-timeout", "1m", "--hex"], check=True, text=True,
 		                   input="\n".join(lines[i : i + 120]), stdout=subprocess.DEVNULL)
 	END
 }
@@ -33,7 +33,7 @@ remember_ids()
 	dcount incr --id a orders
 	dcount incr --id a orders2
 	remember_ids orders 12000
-	dcount del -t 1m orders
+	dcount del --store-timeout 1m orders
 	assert_equal "$(dcount list)" $'orders2\t1'
 	assert_equal "$(paxosctl get --prefix holdfast/count-call/ | wc -l)" 1
 }

@@ -23,7 +23,7 @@ teardown()
 @test "dcount del: a late request does not delete a new counter of the same name" {
 	dcount next invoice
 	late_rule hold /txn
-	dcount del -s "$late_url" -t 1m invoice
+	dcount del -s "$late_url" --store-timeout 1m invoice
 	assert_equal "$(dcount next invoice)" 1
 	late_deliver
 	assert_equal "$(dcount next invoice)" 2
@@ -36,7 +36,7 @@ teardown()
 		# shellcheck disable=SC2086
 		dcount ${pair%/*}
 		late_rule hold /txn
-		dcount del -s "$late_url" -t 1m c
+		dcount del -s "$late_url" --store-timeout 1m c
 		# shellcheck disable=SC2086
 		dcount ${pair#*/}
 		late_deliver
@@ -48,7 +48,7 @@ teardown()
 @test "dcount del: a late request does not delete the IDs of a new counter that has expired" {
 	dcount limit --per 1h mail 5
 	late_rule hold /txn
-	dcount del -s "$late_url" -t 1m mail
+	dcount del -s "$late_url" --store-timeout 1m mail
 	dcount limit --per 1h --id first mail 5
 	paxosctl lease revoke "$(paxosctl get --json --prefix holdfast/count/mail | jq -r .lease)"
 	late_deliver
@@ -61,7 +61,7 @@ teardown()
 		# shellcheck disable=SC2086
 		dcount $change
 		late_rule lose /txn
-		dcount del -s "$late_url" -t 1m c
+		dcount del -s "$late_url" --store-timeout 1m c
 		run -1 dcount del c
 	done
 }
@@ -70,7 +70,7 @@ teardown()
 	late_rule lose /txn
 	late_rule refuse '/range .*"revision"' 0 1000000
 	touch_when refused grep -q '^refuse ' "$late_log"
-	run -120 --separate-stderr hold_clock_until refused dcount incr -s "$late_url" -t 1s visits
+	run -120 --separate-stderr hold_clock_until refused dcount incr -s "$late_url" --store-timeout 1s visits
 	assert_stderr_has 'the change was applied'
 	assert_equal "$(dcount get visits)" 1
 }
@@ -78,7 +78,7 @@ teardown()
 @test "dcount incr: if the result of an applied change has been compacted, the status is 120" {
 	late_rule lose /txn
 	late_rule refuse '/range .*"revision"' 0 1000000
-	dcount incr -s "$late_url" -t 1h visits 2>err 3>&- 4>&- &
+	dcount incr -s "$late_url" --store-timeout 1h visits 2>err 3>&- 4>&- &
 	wait_until 60 grep -q '^refuse ' "$late_log"
 	paxosctl put other key
 	paxosctl compact "$(paxosctl get --json other | jq -r .mod_revision)"
@@ -94,7 +94,7 @@ lose_response_and_key()
 {
 	late_rule lose /txn
 	late_rule refuse /txn 0 1000000
-	dcount "$@" -s "$late_url" -t 1h --id k --keep-for 1d >printed 3>&- 4>&- &
+	dcount "$@" -s "$late_url" --store-timeout 1h --id k --keep-for 1d >printed 3>&- 4>&- &
 	wait_until 60 dcount_has_key
 	paxosctl lease revoke "$(<lease)"
 }
@@ -129,7 +129,7 @@ dcount_has_key()
 @test "dcount incr: a key that cannot have expired needs no history" {
 	late_rule hold /txn
 	late_rule refuse /txn 0 1000000
-	dcount incr -s "$late_url" -t 1h --id k c 3>&- 4>&- &
+	dcount incr -s "$late_url" --store-timeout 1h --id k c 3>&- 4>&- &
 	wait_until 60 grep -q '^refuse ' "$late_log"
 	dcount incr c
 	dcount incr c
@@ -142,7 +142,7 @@ dcount_has_key()
 
 @test "dcount limit: a call is not refused because a concurrent call with its ID has counted" {
 	late_rule refuse /range 1 1000000 # between the reads of the ID and of the counter
-	dcount limit -s "$late_url" -t 1h --id order-17 stock 1 >printed 3>&- 4>&- &
+	dcount limit -s "$late_url" --store-timeout 1h --id order-17 stock 1 >printed 3>&- 4>&- &
 	wait_until 60 grep -q '^refuse ' "$late_log"
 	dcount limit --id order-17 stock 1
 	late_reset
@@ -182,7 +182,7 @@ dcount_has_key()
 	start_late_proxy "$(<url)"
 	late_rule lose /txn
 	start=$SECONDS
-	run -120 timeout 90 dcount incr -s "$late_url" -t 20s visits
+	run -120 timeout 90 dcount incr -s "$late_url" --store-timeout 20s visits
 	assert_compare $((SECONDS - start)) -ge 19 # the watch gets the whole timeout
 	[ -e watches ]
 	assert_equal "$(dcount get visits)" 1
@@ -213,7 +213,7 @@ window_has_aged()
 # start_limit [OPTION...]
 start_limit()
 {
-	dcount limit -s "$late_url" -t 1m --per 1h "$@" mail 1 >admitted 2>errors 3>&- &
+	dcount limit -s "$late_url" --store-timeout 1m --per 1h "$@" mail 1 >admitted 2>errors 3>&- &
 	caller=$!
 }
 
@@ -244,7 +244,7 @@ start_limit()
 	assert_job_status "$caller" 0
 	assert_file_is admitted 1
 	assert_equal "$(post lease/leases | jq '.leases | length')" 1
-	FIXED_CLOCK=1800004599 run -1 with_clock fixed_clock dcount limit -t 1m --per 1h mail 1
+	FIXED_CLOCK=1800004599 run -1 with_clock fixed_clock dcount limit --store-timeout 1m --per 1h mail 1
 	dcount set mail 7
 	wait_until 60 grep -qx 7 seen
 	assert_file_is seen $'0\n1\n7'
@@ -257,7 +257,7 @@ start_limit()
 	late_await_stall
 	wait_until 60 window_has_aged
 	end_window
-	dcount limit -t 1m --per 1h mail 1
+	dcount limit --store-timeout 1m --per 1h mail 1
 	late_resume
 	assert_job_status "$caller" 1
 }
@@ -269,8 +269,8 @@ start_limit()
 	late_await_stall
 	wait_until 60 window_has_aged
 	end_window
-	dcount limit -t 1m --per 1h mail 1
+	dcount limit --store-timeout 1m --per 1h mail 1
 	late_resume
 	assert_job_status "$caller" 1
-	run -1 dcount limit -t 1m --per 1h --id first --keep-for 0 mail 1
+	run -1 dcount limit --store-timeout 1m --per 1h --id first --keep-for 0 mail 1
 }

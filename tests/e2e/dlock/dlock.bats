@@ -379,7 +379,7 @@ lease_fd()
 	holder=$!
 	wait_until 60 test -s deadlines
 	[ ! -e ended ]
-	dlock break --timeout 2m "$k"
+	dlock break --store-timeout 2m "$k"
 	wait "$holder" || status=$?
 	assert_status 121
 	[ -e ended ]

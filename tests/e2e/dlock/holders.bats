@@ -156,7 +156,7 @@ is_told()
 	hold
 	kill -STOP "$holder"
 	mkfifo bad # the store can serve reads, but not writes
-	hold_clock_until stalled timeout 60 dlock break --timeout 1s "$k" 2>printed &
+	hold_clock_until stalled timeout 60 dlock break --store-timeout 1s "$k" 2>printed &
 	exec 5>bad # blocks until the store syncs
 	touch stalled
 	assert_job_status "$!" 120
@@ -170,7 +170,7 @@ is_told()
 	k=$k-next
 	hold
 	kill -STOP "$holder"
-	hold_clock_until stopped timeout 60 dlock break --timeout 1s "$k" 2>printed &
+	hold_clock_until stopped timeout 60 dlock break --store-timeout 1s "$k" 2>printed &
 	wait_until 60 is_told
 	kill -STOP "$store_pid"
 	touch stopped

@@ -20,7 +20,7 @@ teardown()
 	wait_until 60 test -s urls
 	dlock --store "$(cat urls)" --ttl 4s --wait 100s job -- touch ran 3>&- &
 	wait_until 60 test -e watching
-	dlock release --timeout 60s job "$token"
+	dlock release --store-timeout 60s job "$token"
 	wait_until 30 test -e ran
 }
 
@@ -52,8 +52,8 @@ has_watches()
 	wait_until 60 test -e held
 	timeout 90 dlock break "${silent[@]}" broken 3>&- &
 	pids[breaker]=$!
-	dlock release -t 60s taken "$token"
-	dcount incr -t 60s barrier
+	dlock release --store-timeout 60s taken "$token"
+	dcount incr --store-timeout 60s barrier
 	paxosctl decide --store-timeout 60s choice yes
 
 	for name in "${!pids[@]}"; do

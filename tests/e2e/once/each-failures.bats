@@ -221,14 +221,14 @@ load ../../lib/batch
 		await_held a
 		kill -STOP "$run_pid"
 		redis_cli primary flushdb
-		paxosctl failover-wait -t 60s # this request starts the recovery period
+		paxosctl failover-wait --store-timeout 60s # this request starts the recovery period
 		redis_cli primary hset '{holdfast}:head' recovery_end_ms 0
 		kill -CONT "$run_pid"
 		rm a.hold
 		wait "$run_pid" || :
 		echo "$policy" >>effects
 		redis_cli primary flushdb
-		paxosctl accept-loss -t 60s
+		paxosctl accept-loss --store-timeout 60s
 		redis_cli primary hset '{holdfast}:head' recovery_end_ms 0
 	done
 	grep accept-loss errors

@@ -65,13 +65,13 @@ load ../../lib/runbook
 	start_call --lost-after 1h --wait 5m
 	wait_until 60 steps_are approve:waiting
 	any_store_crash
-	once mark -t 60s r approve --note ok
+	once mark --store-timeout 60s r approve --note ok
 	wait_until 60 test -e a.held
 	any_store_crash
 	rm a.hold
 	assert_job_status "$run_pid" 1
 	effects_are a
-	once steps -t 60s r | grep $'^a\tdone'
+	once steps --store-timeout 60s r | grep $'^a\tdone'
 }
 
 # bats test_tags=ci
@@ -105,7 +105,7 @@ load ../../lib/runbook
 	run -0 postgres_sql "SELECT count(*) FROM pg_stat_activity WHERE usename = 'app'"
 	((output == 1 || output == 2))
 	flock -u 5
-	once mark -t 60s r approve --note ok
+	once mark --store-timeout 60s r approve --note ok
 	assert_job_status "$run_pid" 0
 }
 

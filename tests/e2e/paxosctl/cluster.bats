@@ -35,19 +35,19 @@ leads()
 
 	for protocol in $(protocols); do
 		start_cluster --protocol "$protocol"
-		paxosctl put -t 1m a 1
+		paxosctl put --store-timeout 1m a 1
 		for member in n1 n2 n3 n3; do
-			run_tool paxosctl move-leader -t 1m "$member"
+			run_tool paxosctl move-leader --store-timeout 1m "$member"
 			assert_status 0
 			assert_equal "$(cut -f 2 <<<"$output")" "$member"
 			wait_until 60 leads "$member"
 		done
 		# One URL is enough to discover the other members.
 		first=$(head -n 1 members | cut -f 2)
-		run_tool paxosctl move-leader -t 1m -s "$first"
+		run_tool paxosctl move-leader --store-timeout 1m -s "$first"
 		assert_status 0
 		[[ $(cut -f 2 <<<"$output") == n[12] ]]
-		paxosctl put -t 1m a 2
+		paxosctl put --store-timeout 1m a 2
 		stop_cluster
 		assert_sound
 	done
@@ -77,7 +77,7 @@ has_proposed()
 # bats test_tags=ci
 @test "paxosctl: decide returns the first proposal even if the leader dies meanwhile" {
 	start_cluster
-	paxosctl put -t 1m a 1
+	paxosctl put --store-timeout 1m a 1
 	propose_on 3>&- 4>&- &
 	for _ in 1 2 3; do
 		wait_until 120 has_proposed 5
@@ -174,7 +174,7 @@ post()
 @test "paxosctl: the timeout applies even if the name server does not respond" {
 	compile_preload silent_names
 	run -69 env LD_PRELOAD="$PWD/silent_names.so" \
-		timeout 30 paxosctl get -t 100ms -s http://a.test:1 key
+		timeout 30 paxosctl get --store-timeout 100ms -s http://a.test:1 key
 	[ -e asked ]
 }
 
@@ -202,7 +202,7 @@ post()
 		'200 {"header":{"member_id":"1","revision":"1"},"version":"3.5.30","leader":"1"}' \
 		>requests 3>&- 4>&- &
 	wait_until 60 grep -q ":$(printf %04X "$port") 00000000:0000 0A" /proc/net/tcp
-	run -0 paxosctl status -j -t 60s -s "http://127.0.0.1:$port"
+	run -0 paxosctl status -j --store-timeout 60s -s "http://127.0.0.1:$port"
 	kill "$!"
 	jq -e '.role == "leader" and has("name") and .name == null' <<<"$output"
 }
@@ -227,15 +227,15 @@ post()
 	needs_program etcd
 	start_store etcd
 	export HOLDFAST_STORE=$store_url
-	paxosctl snapshot -t 1m saved
+	paxosctl snapshot --store-timeout 1m saved
 	cp saved earlier
 	# A second voter that never starts takes the quorum away.
 	curl -fsS -m 60 "$store_url/v3/cluster/member/add" \
 		-d "{\"peerURLs\":[\"http://127.0.0.1:$(free_port)\"]}"
-	run_tool paxosctl snapshot -t 1s saved
+	run_tool paxosctl snapshot --store-timeout 1s saved
 	assert_status 69
 	cmp saved earlier
-	run_tool paxosctl member list -t 1s
+	run_tool paxosctl member list --store-timeout 1s
 	assert_status 69
 	stop_store "$store_pid"
 }

@@ -60,7 +60,7 @@ failing()
 	local renewal="\"result\":{$HEADER,\"ID\":\"7\""
 
 	respond "200 {$renewal,\"TTL\":\"3\"}}" "200 {$renewal}}"
-	run -121 paxosctl lease keep -t 1m 7
+	run -121 paxosctl lease keep --store-timeout 1m 7
 	assert_output_has 'lease 7 is lost'
 }
 
@@ -88,17 +88,17 @@ failing()
 
 @test "paxosctl get --prefix: a compaction between two pages does not look like a missing key" {
 	start --data d
-	printf 'put key%s value\n' {1..11} | paxosctl txn -t 60s # the first page has ten keys
+	printf 'put key%s value\n' {1..11} | paxosctl txn --store-timeout 60s # the first page has ten keys
 	start_late_proxy "$HOLDFAST_STORE"
 	late_rule stall /kv/range
-	paxosctl get -s "$late_url" -t 60s --prefix key 2>errors 3>&- &
+	paxosctl get -s "$late_url" --store-timeout 60s --prefix key 2>errors 3>&- &
 	reader=$!
 	late_await_stall
-	paxosctl compact -t 60s "$(paxosctl put -t 60s other 1)"
+	paxosctl compact --store-timeout 60s "$(paxosctl put --store-timeout 60s other 1)"
 	late_resume
 	assert_job_status "$reader" 69
 	grep 'cannot read the remaining keys: .*compacted' errors
-	assert_equal "$(paxosctl get -t 60s --prefix key | wc -l)" 11
+	assert_equal "$(paxosctl get --store-timeout 60s --prefix key | wc -l)" 11
 }
 
 @test "paxosctl decide: a response without the value is an unknown outcome" {
@@ -132,13 +132,13 @@ failing()
 
 @test "paxosctl status: exits 1 if some servers respond, and 69 if none does" {
 	start --data d
-	run -1 paxosctl status -t 1m -s "$HOLDFAST_STORE,http://127.0.0.1:1"
-	run -69 paxosctl status -t 1m -s http://127.0.0.1:1
+	run -1 paxosctl status --store-timeout 1m -s "$HOLDFAST_STORE,http://127.0.0.1:1"
+	run -69 paxosctl status --store-timeout 1m -s http://127.0.0.1:1
 }
 
 @test "paxosctl alarm: exits 1 while an alarm is raised" {
 	respond "200 {$HEADER,\"alarms\":[{\"memberID\":\"1\",\"alarm\":\"NOSPACE\"}]}"
-	run -1 paxosctl alarm -t 1m
+	run -1 paxosctl alarm --store-timeout 1m
 	assert_output_has NOSPACE
 }
 
@@ -146,7 +146,7 @@ failing()
 	local denied='etcdserver: authentication failed, invalid user ID or password'
 
 	respond "$EMPTY" "400 {\"code\":3,\"message\":\"$denied\"}" "$EMPTY"
-	HOLDFAST_USER=root:wrong run -77 paxosctl snapshot -t 1m saved
+	HOLDFAST_USER=root:wrong run -77 paxosctl snapshot --store-timeout 1m saved
 	run -1 grep /v3/maintenance/snapshot requests
 	[ ! -e saved ]
 }
@@ -159,13 +159,13 @@ failing()
 
 @test "paxosctl bench: fails if no request succeeds, or if the history cannot be written" {
 	respond "$EMPTY" "$REFUSED" "$EMPTY"
-	run -69 paxosctl bench put -t 1m --clients 1 --count 1
+	run -69 paxosctl bench put --store-timeout 1m --clients 1 --count 1
 	assert_output_has '1 request failed'
 	respond "$EMPTY" "$REFUSED" "$EMPTY"
-	run -69 paxosctl bench watch -t 1m --clients 1 --count 1
+	run -69 paxosctl bench watch --store-timeout 1m --clients 1 --count 1
 	assert_output_has 'only 0 of 1 watches started'
 	start --data d
-	run -74 paxosctl bench mix -t 1m --clients 1 --count 1 --history /dev/full
+	run -74 paxosctl bench mix --store-timeout 1m --clients 1 --count 1 --history /dev/full
 }
 
 @test "paxosctl copy: credentials without a password are malformed" {
@@ -179,6 +179,6 @@ failing()
 
 	paxosctl put color red
 	respond "200 {$HEADER,\"version\":\"3.5.30\"}"
-	run -1 paxosctl copy --dry-run -t 1m "$source" "$HOLDFAST_STORE"
+	run -1 paxosctl copy --dry-run --store-timeout 1m "$source" "$HOLDFAST_STORE"
 	assert_output_has 'etcd cannot skip revisions'
 }

@@ -36,7 +36,7 @@ serve()
 # follow NAME URL: watch a key from the client, into the file NAME.
 follow()
 {
-	on server paxosctl put -t 1m -s "$2" key first
+	on server paxosctl put --store-timeout 1m -s "$2" key first
 	exec_on client paxosctl watch -s "$2" --now key >"$1" 2>"$1.log" 3>&- 4>&- &
 	watcher=$!
 	pids+=("$watcher")
@@ -68,7 +68,7 @@ has_watches()
 	mkfifo never
 	read -r -t 4 _ <>never || : # the firewall forgets both streams
 	for url in "${urls[@]}"; do
-		on server paxosctl put -t 1m -s "$url" key second
+		on server paxosctl put --store-timeout 1m -s "$url" key second
 	done
 	wait_until 120 grep -q second http
 	wait_until 120 grep -q second https
@@ -90,7 +90,7 @@ has_watches()
 	server=$!
 	pids+=("$server")
 	wait_until 60 on server paxosctl put key zero
-	on client paxosctl put -t 1m -s http://10.0.0.1:2379 key first
+	on client paxosctl put --store-timeout 1m -s http://10.0.0.1:2379 key first
 	exec_on client paxosctl watch -s http://10.0.0.1:2379 --now key >seen 2>error 3>&- 4>&- &
 	watcher=$!
 	pids+=("$watcher")
@@ -98,7 +98,7 @@ has_watches()
 	: >paxosd.conf
 	kill -HUP "$server"
 	wait_until 60 grep -q 'config: reloaded' log
-	on server paxosctl put -t 1m key secret
+	on server paxosctl put --store-timeout 1m key secret
 	wait_until 60 grep -q 'secret\|denied' seen error
 	run ! grep secret seen
 	assert_job_status "$watcher" 77

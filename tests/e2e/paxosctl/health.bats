@@ -16,7 +16,7 @@ teardown()
 # refuses NAME: succeed if the member may not be stopped, because only one voter would remain.
 refuses()
 {
-	run_tool paxosctl health -t 1m --without "$1"
+	run_tool paxosctl health --store-timeout 1m --without "$1"
 	assert_status 1 &&
 		assert_stderr_has "do not stop $1: the cluster needs 2 healthy voters"
 }
@@ -24,8 +24,8 @@ refuses()
 # Only while a leads are all three members healthy.
 is_refused_for_a_link()
 {
-	paxosctl move-leader -t 1s a || :
-	run_tool paxosctl health -t 1s --without a
+	paxosctl move-leader --store-timeout 1s a || :
+	run_tool paxosctl health --store-timeout 1s --without a
 	((status == 1)) && [[ $stderr == *'do not stop a: c has no link to b'* ]]
 }
 
@@ -33,16 +33,16 @@ is_refused_for_a_link()
 @test "health: --without counts each healthy voter once, and no learner" {
 	launch_three
 	wait_until 120 paxosctl health
-	paxosctl member add -t 1m d "http://$net.4:2380"
+	paxosctl member add --store-timeout 1m d "http://$net.4:2380"
 	wait_until 60 paxosctl health --without a
 	HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379 refuses a
-	run_tool paxosctl health -t 1m --without nobody
+	run_tool paxosctl health --store-timeout 1m --without nobody
 	assert_status 1
 	assert_stderr_has 'no such member'
 
 	stop_member c
 	wait_until 120 paxosctl health --without c
-	paxosctl health -t 1m --without d # a learner
+	paxosctl health --store-timeout 1m --without d # a learner
 	refuses a
 	HOLDFAST_STORE=http://$net.1:2379,http://$net.1:2379 refuses b
 }

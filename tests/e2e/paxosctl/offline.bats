@@ -38,7 +38,7 @@ keeps_backup()
 {
 	local proxy fault
 
-	head -c 1000000 /dev/urandom | paxosctl put -t 1m large
+	head -c 1000000 /dev/urandom | paxosctl put --store-timeout 1m large
 	python3 "$HOLDFAST_SOURCE/tests/lib/servers/truncating_proxy.py" "$HOLDFAST_STORE" \
 		>url 3>&- &
 	echo "$!" >>pids
@@ -276,7 +276,7 @@ restore_at()
 	done
 	wait_until 60 paxosctl put -s "${all#,}" b 1
 	for HOLDFAST_STORE in ${all//,/ }; do
-		assert_equal "$(paxosctl get -t 60s --prefix '')" $'a\t2\nb\t1\nleased\t1'
+		assert_equal "$(paxosctl get --store-timeout 60s --prefix '')" $'a\t2\nb\t1\nleased\t1'
 	done
 	assert_equal "$(paxosctl member | cut -f 2 | sort | paste -s -d ' ')" 'a b c'
 	finish

@@ -15,7 +15,7 @@ teardown()
 lose_c()
 {
 	launch_three
-	wait_until 120 paxosctl put -t 5s color red
+	wait_until 120 paxosctl put --store-timeout 5s color red
 	wait_until 120 have_client_urls
 	stop_member c
 	rm -r c.paxosd
@@ -32,11 +32,11 @@ refuses()
 {
 	local before
 
-	before=$(paxosctl member -t 1m)
-	run_tool paxosctl member -t 1m "${@:2}"
+	before=$(paxosctl member --store-timeout 1m)
+	run_tool paxosctl member --store-timeout 1m "${@:2}"
 	assert_status 1
 	assert_stderr_has "$1"
-	assert_equal "$(paxosctl member -t 1m)" "$before"
+	assert_equal "$(paxosctl member --store-timeout 1m)" "$before"
 }
 
 # bats test_tags=ci
@@ -60,7 +60,7 @@ refuses()
 	done
 	for action in update replace add; do
 		for address in 0.0.0.0:2380 'http://[::]:2380' 0:2380; do
-			run_tool paxosctl member -t 1m "$action" c "$address"
+			run_tool paxosctl member --store-timeout 1m "$action" c "$address"
 			assert_status 64
 			assert_stderr_has 'wildcard'
 		done
@@ -72,19 +72,19 @@ refuses()
 	local id
 
 	lose_c
-	id=$(paxosctl member -t 1m | awk '$2 == "c" { print $1 }')
-	paxosctl member add -t 1m "$id" "$net.4:2380"
+	id=$(paxosctl member --store-timeout 1m | awk '$2 == "c" { print $1 }')
+	paxosctl member add --store-timeout 1m "$id" "$net.4:2380"
 	refuses 'more than one member matches' replace "$id" "$net.5:2380"
 	[[ $stderr != *'member add'* ]]
 }
 
 @test "member update: a warning names the old address of a running member" {
 	lose_c
-	run -0 paxosctl member update -t 1m b "$net.2:2380"
+	run -0 paxosctl member update --store-timeout 1m b "$net.2:2380"
 	[ -z "$output" ]
-	run -0 paxosctl member update -t 1m c "$net.4:2380"
+	run -0 paxosctl member update --store-timeout 1m c "$net.4:2380"
 	[ -z "$output" ]
-	run_tool paxosctl member update -t 1m b "$net.5:2380"
+	run_tool paxosctl member update --store-timeout 1m b "$net.5:2380"
 	assert_status 0
 	assert_stderr_has "member b is running, and its peer URL was http://$net.2:2380"
 }
@@ -97,7 +97,7 @@ refuses()
 	[[ $stderr == *"and then 'member remove'" ]]
 	refuses "member add -s $HOLDFAST_STORE 'x;y' http://$net.4:2380" \
 		replace -s "$HOLDFAST_STORE" 'x;y' "$net.4:2380"
-	paxosctl member add -t 1m d "$net.4:2380"
+	paxosctl member add --store-timeout 1m d "$net.4:2380"
 	refuses 'the learner d' replace c
 }
 
@@ -115,7 +115,7 @@ refuses()
 	local replacer status=0
 
 	lose_c
-	paxosctl member replace -t 2m c >added 2>errors 3>&- 4>&- &
+	paxosctl member replace --store-timeout 2m c >added 2>errors 3>&- 4>&- &
 	replacer=$!
 	wait_until 120 test -s added
 	stop_member a
@@ -129,10 +129,10 @@ refuses()
 	local first second status=0
 
 	lose_c
-	paxosctl member replace -t 1h c >first 2>first.log 3>&- 4>&- &
+	paxosctl member replace --store-timeout 1h c >first 2>first.log 3>&- 4>&- &
 	first=$!
 	wait_until 120 test -s first
-	paxosctl member replace -t 2m c >second 2>second.log 3>&- 4>&- &
+	paxosctl member replace --store-timeout 2m c >second 2>second.log 3>&- 4>&- &
 	second=$!
 	wait_until 120 test -s second
 	assert_compare "$(cut -f 1 first)" != "$(cut -f 1 second)"
@@ -151,7 +151,7 @@ refuses()
 # On a slow host, the short timeout may expire during a request instead.
 is_reported_as_lagging()
 {
-	run paxosctl member promote -t 500ms "$1"
+	run paxosctl member promote --store-timeout 500ms "$1"
 	assert_output_has "member $1 has not caught up"
 }
 
@@ -165,7 +165,7 @@ is_reported_as_lagging()
 	wait_until 120 sh -c "paxosctl member | grep -F $net.1:2379"
 	refuses 'no such member' remove nobody
 	refuses 'the name is in use' add a "$net.2:2380"
-	id=$(paxosctl member add -t 1m b "$net.2:2380" | cut -f 1)
+	id=$(paxosctl member add --store-timeout 1m b "$net.2:2380" | cut -f 1)
 	wait_until 120 is_reported_as_lagging b
 	assert_status 1
 	curl -fsS "$HOLDFAST_STORE/v3/cluster/member/update" -d "{\"ID\":\"$id\",

@@ -42,18 +42,18 @@ setup()
 }
 
 @test "paxosctl tls: verbs with their own connections use the certificate as the user" {
-	paxosctl user add "${tls[@]}" -t 1m root --no-password
-	paxosctl user grant-role "${tls[@]}" -t 1m root root
-	paxosctl auth enable "${tls[@]}" -t 1m
+	paxosctl user add "${tls[@]}" --store-timeout 1m root --no-password
+	paxosctl user grant-role "${tls[@]}" --store-timeout 1m root root
+	paxosctl auth enable "${tls[@]}" --store-timeout 1m
 	for workload in put watch; do
-		run_tool paxosctl bench "$workload" "${tls[@]}" -t 1m --clients 64 --duration 500ms
+		run_tool paxosctl bench "$workload" "${tls[@]}" --store-timeout 1m --clients 64 --duration 500ms
 		assert_status 0
 		assert_stderr_is ''
 	done
-	run -0 paxosctl snapshot "${tls[@]}" -t 1m backup
+	run -0 paxosctl snapshot "${tls[@]}" --store-timeout 1m backup
 	# The other members are reached only through their advertised URLs.
 	for name in b c; do
-		run -0 paxosctl move-leader "${tls[@]}" -t 1m -s "https://$net.1:2379" "$name"
+		run -0 paxosctl move-leader "${tls[@]}" --store-timeout 1m -s "https://$net.1:2379" "$name"
 	done
 	run_tool paxosctl put -s "http://$net.1:2379" a 1
 	assert_stderr_has 'https://'
@@ -75,9 +75,9 @@ setup()
 		launch_tls "$name" $((++host))
 	done
 	wait_until 120 paxosctl health "${tls[@]}"
-	run -0 dlock who "${tls[@]}" -t 1m job
+	run -0 dlock who "${tls[@]}" --store-timeout 1m job
 	: >release
 	wait "$holder"
 	[ ! -s errors ] || fail "$(cat errors)"
-	run -1 dlock who "${tls[@]}" -t 1m job
+	run -1 dlock who "${tls[@]}" --store-timeout 1m job
 }

@@ -19,7 +19,7 @@ start_one()
 	choose_net
 	launch one 1 --new
 	export HOLDFAST_STORE=http://$net.1:2379
-	paxosctl put -t 1m other 0
+	paxosctl put --store-timeout 1m other 0
 }
 
 # watches URL COUNT
@@ -48,7 +48,7 @@ watches()
 	wait_until 60 grep -q "\"revision\":\"$last\"" told
 	stop_member one
 	launch one 1
-	paxosctl put -t 1m color blue
+	paxosctl put --store-timeout 1m color blue
 	wait "$watcher"
 	assert_equal "$(cut -f 4 seen | paste -s)" $'red\tblue'
 }
@@ -71,7 +71,7 @@ watches()
 	mv restored/one one.paxosd
 	launch one 1
 	wait_until 60 grep -q 'del young' seen
-	paxosctl put -t 1m color green
+	paxosctl put --store-timeout 1m color green
 	wait_until 60 grep -q green seen
 	sed -i 's/ $//' seen
 	assert_file_is seen "$(printf '%s\n' 'put color blue' 'put other 0' 'put same 1' \
@@ -105,16 +105,16 @@ has_compacted()
 
 	launch_three
 	for host in 1 2 3; do # every member has connected to the others
-		paxosctl put -t 1m -s "http://$net.$host:2379" other 0
+		paxosctl put --store-timeout 1m -s "http://$net.$host:2379" other 0
 	done
 	paxosctl watch -s "http://$net.3:2379" --count 2 color >seen 3>&- 4>&- &
 	watcher=$!
 	wait_until 60 watches "http://$net.3:2379" 1
 	kill -STOP "$watcher" "$pid_c" # the client is paused too, so that it does not time out
-	paxosctl put -t 1m color red
-	paxosctl put -t 1m color blue
-	last=$(paxosctl put -t 1m other 1)
-	paxosctl compact -t 1m "$last"
+	paxosctl put --store-timeout 1m color red
+	paxosctl put --store-timeout 1m color blue
+	last=$(paxosctl put --store-timeout 1m other 1)
+	paxosctl compact --store-timeout 1m "$last"
 	kill -CONT "$pid_c"
 	wait_until 60 has_compacted "http://$net.3:2379" "$last"
 	kill -CONT "$watcher"
@@ -134,9 +134,9 @@ has_compacted()
 	"${command[@]}" 2>log 3>&- 4>&- &
 	echo "$!" >>pids
 	wait_until 60 grep -q ' ready ' log
-	paxosctl watch -t 1m --count 1 color >seen 3>&- 4>&- &
+	paxosctl watch --store-timeout 1m --count 1 color >seen 3>&- 4>&- &
 	wait_until 60 watches "$store_url" 1
-	paxosctl put -t 1m color blue
+	paxosctl put --store-timeout 1m color blue
 	wait "$!"
 	assert_equal "$(cut -f 4 seen)" blue
 }
@@ -177,12 +177,12 @@ end_tokens()
 	for kind in $(stores); do
 		start_with_users "$kind"
 		rm -f seen
-		paxosctl watch -t 1m --from-rev "$(paxosctl put -t 1m color red)" --count 2 color \
+		paxosctl watch --store-timeout 1m --from-rev "$(paxosctl put --store-timeout 1m color red)" --count 2 color \
 			>seen 2>errors 3>&- 4>&- &
 		watcher=$!
 		wait_until 60 test -s seen
 		end_tokens
-		paxosctl put -t 1m color blue
+		paxosctl put --store-timeout 1m color blue
 		wait "$watcher" || fail "$kind: $(cat errors)"
 		[ "$(cut -f 4 seen | paste -s)" = $'red\tblue' ] || fail "$kind: $(cat seen)"
 		stop_store "$store_pid"
@@ -208,7 +208,7 @@ end_tokens()
 	local watcher
 
 	launch_three
-	paxosctl put -t 1m other 0
+	paxosctl put --store-timeout 1m other 0
 	wait_until 60 paxosctl get -s "http://$net.3:2379" other
 	curl -sSN -m 120 -H 'Grpc-Metadata-Hasleader: true' -d '{"create_request":{"key":"eA=="}}' \
 		"http://$net.3:2379/v3/watch" >c.stream 3>&- 4>&- &
@@ -229,21 +229,21 @@ end_tokens()
 	start_store etcd
 	echo "$store_pid" >>pids
 	export HOLDFAST_STORE=$store_url
-	paxosctl put -t 1m other 1
-	first=$(paxosctl put -t 1m color red)
-	paxosctl watch -t 1m --now color >current 3>&- 4>&- &
+	paxosctl put --store-timeout 1m other 1
+	first=$(paxosctl put --store-timeout 1m color red)
+	paxosctl watch --store-timeout 1m --now color >current 3>&- 4>&- &
 	echo "$!" >>pids
-	paxosctl watch -t 1m --from-rev "$first" color >seen 2>errors 3>&- 4>&- &
+	paxosctl watch --store-timeout 1m --from-rev "$first" color >seen 2>errors 3>&- 4>&- &
 	watcher=$!
 	wait_until 60 test -s seen
 	wait_until 60 test -s current
-	paxosctl put -t 1m color green # this change arrives through the stream
+	paxosctl put --store-timeout 1m color green # this change arrives through the stream
 	wait_until 60 grep -q green current
 	# As after a restore, etcd starts at a lower revision, but with the same cluster ID.
 	rm -r "$(tr '\0' '\n' <"/proc/$store_pid/cmdline" | grep '/data$')"
 	restart_store
 	echo "$store_pid" >>pids
-	paxosctl put -t 1m color blue
+	paxosctl put --store-timeout 1m color blue
 	wait_until 60 grep -q blue current
 	wait "$watcher" || status=$?
 	assert_equal "$status" 1
@@ -267,18 +267,18 @@ has_more_logins_than()
 	needs_program etcd
 	echo secret >key
 	ETCD_AUTH_TOKEN=jwt,sign-method=HS256,priv-key=$PWD/key,ttl=1h start_with_users etcd
-	paxosctl watch -t 1m --from-rev "$(paxosctl put -t 1m color red)" --count 2 color \
+	paxosctl watch --store-timeout 1m --from-rev "$(paxosctl put --store-timeout 1m color red)" --count 2 color \
 		>seen 2>errors 3>&- 4>&- &
 	watcher=$!
 	wait_until 60 test -s seen
 	# After this compaction, a new stream could not resume where this one is.
-	paxosctl put -t 1m other 1
-	paxosctl compact -t 1m "$(paxosctl put -t 1m other 2)"
+	paxosctl put --store-timeout 1m other 1
+	paxosctl compact --store-timeout 1m "$(paxosctl put --store-timeout 1m other 2)"
 	token=$(post authenticate '{"name":"root","password":"secret"}' | jq -r .token)
 	logins=$(etcd_logins)
 	post role/add '{"name":"any"}' # this invalidates the signed tokens
 	wait_until 60 has_more_logins_than "$logins"
-	paxosctl put -t 1m color blue
+	paxosctl put --store-timeout 1m color blue
 	wait "$watcher" || fail "$(cat errors)"
 	assert_equal "$(cut -f 4 seen | paste -s)" $'red\tblue'
 }
@@ -299,8 +299,8 @@ has_more_logins_than()
 	stop_member one
 	rm -r one.paxosd
 	launch one 1 --new
-	paxosctl put -t 1m color blue
-	seq 5 | xargs -n 1 paxosctl put -t 1m other
+	paxosctl put --store-timeout 1m color blue
+	seq 5 | xargs -n 1 paxosctl put --store-timeout 1m other
 	kill -CONT "$watcher"
 	wait_until 60 grep -q blue current
 }
@@ -309,9 +309,9 @@ has_more_logins_than()
 # bats test_tags=ci
 @test "watch: --now survives a compaction while it reports the existing keys" {
 	start_one
-	seq -f 'put k/%02g 1' 15 | paxosctl txn -t 1m # more than the first page
-	paxosctl watch -t 1m --now -p k/ --count 15 --exec 'echo "$PAXOSCTL_KEY"
-		paxosctl compact -t 1m "$(paxosctl put -t 1m other 1)" >/dev/null' >seen
+	seq -f 'put k/%02g 1' 15 | paxosctl txn --store-timeout 1m # more than the first page
+	paxosctl watch --store-timeout 1m --now -p k/ --count 15 --exec 'echo "$PAXOSCTL_KEY"
+		paxosctl compact --store-timeout 1m "$(paxosctl put --store-timeout 1m other 1)" >/dev/null' >seen
 	assert_equal "$(cat seen)" "$(seq -f 'k/%02g' 15)"
 }
 
@@ -320,19 +320,19 @@ has_more_logins_than()
 	local watcher revision
 
 	start_one
-	paxosctl put -t 1m color red
-	paxosctl watch -t 1m --now color >current 3>&- 4>&- &
+	paxosctl put --store-timeout 1m color red
+	paxosctl watch --store-timeout 1m --now color >current 3>&- 4>&- &
 	watcher=$!
 	echo "$watcher" >>pids
 	wait_until 60 watches "$HOLDFAST_STORE" 1
-	revision=$(paxosctl put -t 1m color yellow)
+	revision=$(paxosctl put --store-timeout 1m color yellow)
 	wait_until 60 grep -q yellow current
 	kill -STOP "$watcher"
 	stop_member one
 	rm -r one.paxosd
 	launch one 1 --new
-	seq "$((revision - 2))" | xargs -n 1 paxosctl put -t 1m other
-	assert_equal "$(paxosctl put -t 1m color blue)" "$revision"
+	seq "$((revision - 2))" | xargs -n 1 paxosctl put --store-timeout 1m other
+	assert_equal "$(paxosctl put --store-timeout 1m color blue)" "$revision"
 	kill -CONT "$watcher"
 	wait_until 60 grep -q blue current
 }

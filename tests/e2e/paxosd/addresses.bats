@@ -42,14 +42,14 @@ serve()
 	local host
 
 	for host; do
-		paxosctl put -t 5s -s "http://$net.$host:2379" "from-$host" yes || return 1
+		paxosctl put --store-timeout 5s -s "http://$net.$host:2379" "from-$host" yes || return 1
 	done
 }
 
 # row_has NAME TEXT
 row_has()
 {
-	paxosctl member -t 5s | grep $'\t'"$1"$'\t' | grep -qF "$2"
+	paxosctl member --store-timeout 5s | grep $'\t'"$1"$'\t' | grep -qF "$2"
 }
 
 make_key()
@@ -67,7 +67,7 @@ accepts()
 	form_cluster
 	stop_member c
 	launch other 3 --new # occupies the old address
-	wait_until 120 paxosctl member update -t 5s -s "http://$net.1:2379" c "$net.4:2380"
+	wait_until 120 paxosctl member update --store-timeout 5s -s "http://$net.1:2379" c "$net.4:2380"
 	run_tool timeout 120 paxosd -n c -l "$net.4:2379" --cluster "$(list_at 1 2 3)"
 	assert_stderr_has 'if the address has changed'
 
@@ -93,7 +93,7 @@ accepts()
 	grep "differ.* member=b recorded=http:..$net.2:2380 configured=http:..$net.5:2380" a.log
 	wait_until 120 row_has b "$net.2:2380" # only member update changes the record
 	wait_until 120 serve 1 2 3
-	run -1 paxosctl get -t 1m -s "http://$net.1:2379" from-4
+	run -1 paxosctl get --store-timeout 1m -s "http://$net.1:2379" from-4
 }
 
 @test "addresses: two members swap their addresses" {
@@ -106,10 +106,10 @@ accepts()
 	start_at c "$net.3:2379" "$(list_at 1 2 3)"
 	wait_until 120 serve 3
 
-	run ! paxosctl member update -t 1m a "$net.2:2380"
-	wait_until 120 paxosctl member update -t 5s a "$net.2:1"
-	wait_until 120 paxosctl member update -t 5s b "$net.1:2380"
-	wait_until 120 paxosctl member update -t 5s a "$net.2:2380"
+	run ! paxosctl member update --store-timeout 1m a "$net.2:2380"
+	wait_until 120 paxosctl member update --store-timeout 5s a "$net.2:1"
+	wait_until 120 paxosctl member update --store-timeout 5s b "$net.1:2380"
+	wait_until 120 paxosctl member update --store-timeout 5s a "$net.2:2380"
 	wait_until 120 grep -q 'addresses agree.* member=a' b.log
 	wait_until 120 row_has a "$net.2:2379"
 	wait_until 120 serve 1 2 3
@@ -122,7 +122,7 @@ accepts()
 	mv c.log other.log
 	start_at a "$net.1:2379" "$(list_at 1 2 4)"
 	wait_until 120 grep -q "member=c address=$net.4:2380 .*different cluster" a.log
-	run ! paxosctl put -t 1s -s "http://$net.1:2379" alone yes
+	run ! paxosctl put --store-timeout 1s -s "http://$net.1:2379" alone yes
 	start_at b "$net.2:2379" "$(list_at 1 2 1)"
 	wait_until 120 grep -q "member=c address=$net.1:2380 .*not the member" b.log
 	run ! grep 'linked member=c' a.log b.log
@@ -130,12 +130,12 @@ accepts()
 	start_at c "$net.3:2379" "$(list_at 1 2 4)"
 	accepts 3
 	wait_until 120 serve 1 2 3 4
-	run -1 paxosctl get -t 1m -s "http://$net.4:2379" from-1
+	run -1 paxosctl get --store-timeout 1m -s "http://$net.4:2379" from-1
 }
 
 @test "addresses: an outdated list neither hides the recorded address nor adds a member" {
 	form_cluster
-	wait_until 120 paxosctl member update -t 5s c "$net.4:2380"
+	wait_until 120 paxosctl member update --store-timeout 5s c "$net.4:2380"
 	wait_until 120 serve 3
 	end_member c
 	start_at c "$net.4:2379" "$(list_at 1 2 3),d=$net.5:2380"
@@ -151,12 +151,12 @@ accepts()
 	stop_member c
 	rm -r c.paxosd
 	HOLDFAST_STORE=http://$net.1:2379
-	paxosctl member remove -t 2m c
-	paxosctl member add -t 2m c 192.0.2.1:2380
+	paxosctl member remove --store-timeout 2m c
+	paxosctl member add --store-timeout 2m c 192.0.2.1:2380
 	start_at c "$net.3:2379" "$(list_at 1 2 3)" --key-file key
 	accepts 3
-	paxosctl member promote -t 2m c
-	wait_until 120 paxosctl member update -t 5s c "$net.3:2380"
+	paxosctl member promote --store-timeout 2m c
+	wait_until 120 paxosctl member update --store-timeout 5s c "$net.3:2380"
 	stop_member c
 	start_at c "$net.3:2379" "$(list_at 1 2 3)" --key-file key
 	wait_until 120 serve 3

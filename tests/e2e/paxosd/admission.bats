@@ -100,7 +100,7 @@ pack_put()
 
 @test "paxosd admission: a burst of 150 logins succeeds" {
 	start_with_users
-	paxosctl user passwd -t 1m ann <<<other # this hash has the default cost
+	paxosctl user passwd --store-timeout 1m ann <<<other # this hash has the default cost
 	curl -fsS -m 120 --parallel --parallel-immediate --parallel-max 150 -o 'reply.#1' \
 		-d '{"name":"ann","password":"other"}' \
 		"$HOLDFAST_STORE/v3/auth/authenticate?[1-150]"
@@ -136,7 +136,7 @@ is_signed_by()
 		start_joined --data "from-$source" -l 127.0.0.1:0
 		run -0 post "$token" kv/range '{"key":"aw=="}'
 		assert_output_has 'invalid auth token'
-		assert_equal "$(paxosctl get -t 1m k)" v
+		assert_equal "$(paxosctl get --store-timeout 1m k)" v
 		finish
 	done
 }

@@ -107,7 +107,7 @@ is_compacted()
 	configure 'data = d'
 	start --config paxosd.conf
 	for value in 1 2 3 4 5; do
-		paxosctl put -t 1m k "$value"
+		paxosctl put --store-timeout 1m k "$value"
 	done
 	curl -sSN "$HOLDFAST_STORE/v3/watch" -d '{"create_request":{"key":"aw=="}}' >events \
 		2>&1 3>&- 4>&- &
@@ -240,9 +240,9 @@ exits_with()
 
 @test "paxosd.conf: one file serves all members while the membership changes" {
 	launch_pair
-	paxosctl member add -t 1m c "$net.3:2380"
+	paxosctl member add --store-timeout 1m c "$net.3:2380"
 	launch three 3 -n c
-	paxosctl member promote -t 1m c
+	paxosctl member promote --store-timeout 1m c
 	finish
 	launch three 3 # is not in the list
 	wait_until 60 paxosctl get -s "http://$net.3:2379" k
@@ -260,22 +260,22 @@ exits_with()
 	launch_pair
 	configure "cluster = $(list_of_store)"
 	run -64 paxosctl member add b/c "$net.2:2380"
-	paxosctl member add -t 1m db3 "$net.3:2380"
+	paxosctl member add --store-timeout 1m db3 "$net.3:2380"
 	launch three 3 -n other
 	exits_with 64
 	grep 'was added as db3, not other' three.log
 	for _ in joins restarts; do
 		start_joined --config paxosd.conf -l "$net.3:2379" --listen-peer "$net.3:2380"
-		paxosctl member promote -t 1m db3
+		paxosctl member promote --store-timeout 1m db3
 		finish
 	done
 	HOLDFAST_STORE=http://$net.1:2379
 	assert_equal "$(grep -c ' ready name=db3 ' log)" 2
-	paxosctl member replace -t 1m db3 "$net.3:2380" >replaced 3>&- 4>&- &
+	paxosctl member replace --store-timeout 1m db3 "$net.3:2380" >replaced 3>&- 4>&- &
 	wait_until 60 test -s replaced
 	launch four 3
 	wait_until 60 grep -q ' ready name=db3 ' four.log
-	paxosctl member promote -t 1m db3
+	paxosctl member promote --store-timeout 1m db3
 }
 
 @test "paxosd.conf: an edited list does not replace a lost member list" {
@@ -303,7 +303,7 @@ exits_with()
 		kill -HUP "$first" "$pid"
 		wait_until 60 grep -q 'config: reloaded' one.log
 		wait_until 60 grep -q 'config: reloaded' two.log
-		paxosctl put -t 1m k "$files"
+		paxosctl put --store-timeout 1m k "$files"
 	done
 	finish
 	launch two 2 --key-file old
@@ -332,7 +332,7 @@ exits_with()
 # bats test_tags=slow,ci
 @test "paxosd.conf: a lost member exits for good, and does not take the place of a new one" {
 	start --data d --listen-peer 127.0.0.1:0 -n a
-	paxosctl member add -t 1m b 203.0.113.201:2380
+	paxosctl member add --store-timeout 1m b 203.0.113.201:2380
 	configure "cluster = $(list_of_store)" 'name = a' 'data = lost'
 	run_tool paxosd --config paxosd.conf -l 127.0.0.1:0
 	assert_status 77

@@ -18,7 +18,7 @@ teardown()
 	kill -CONT "$cluster_pid"
 	signal_member KILL n1
 	wait_until 60 grep -q 'member died member=n1' log
-	paxosctl put -t 1m a 1
+	paxosctl put --store-timeout 1m a 1
 }
 
 @test "paxosd: a --dev cluster removes its temporary files on SIGHUP" {
@@ -56,7 +56,7 @@ has_ended()
 	local before
 
 	start_cluster --data kept
-	paxosctl put -t 60s greeting hello
+	paxosctl put --store-timeout 60s greeting hello
 	before=$HOLDFAST_STORE
 	stop_cluster
 	run_tool paxosd --dev 2 --data kept
@@ -65,5 +65,5 @@ has_ended()
 	assert_stderr_has 'hint: use --dev 3'
 	start_cluster --data kept
 	[ "$HOLDFAST_STORE" = "$before" ]
-	assert_equal "$(paxosctl get -t 60s greeting)" hello
+	assert_equal "$(paxosctl get --store-timeout 60s greeting)" hello
 }

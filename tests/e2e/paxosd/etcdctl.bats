@@ -137,14 +137,14 @@ compare()
 	make_aged_store d
 	address=127.0.0.1:$(free_port)
 	start_joined --data d -l "$address" --keep-revisions 2
-	revision=$(paxosctl put -t 1m leader db1)
+	revision=$(paxosctl put --store-timeout 1m leader db1)
 	etcdctl --endpoints "$address" watch leader --rev "$revision" >events 2>&1 3>&- 4>&- &
 	echo $! >>pids
 	wait_until 60 grep -x db1 events
 	compact_automatically
 	finish
 	start_joined --data d -l "$address"
-	paxosctl put -t 1m leader db2
+	paxosctl put --store-timeout 1m leader db2
 	wait_until 60 grep -E '^db2$|^Error' events
 	grep -x db2 events || fail "$(cat events)"
 }

@@ -92,7 +92,7 @@ assert_no_temporary_files()
 	run -1 "$examples/make-credentials.sh" 10.0.0
 	assert_equal "$(stat -c %a ca.key paxosd.key member.pem root.pem jobs.pem | uniq)" 600
 	launch a 1 --new -k paxosd.key --tls-ca ca.pem --tls-cert member.pem
-	paxosctl put -t 1m -s "https://$net.1:2379" --tls-ca ca.pem --tls-cert root.pem color red
+	paxosctl put --store-timeout 1m -s "https://$net.1:2379" --tls-ca ca.pem --tls-cert root.pem color red
 }
 
 @test "examples: make-credentials.sh replaces nothing after a mistake" {
@@ -138,7 +138,7 @@ assert_no_temporary_files()
 	HOLDFAST_STORE=http://$net.1:2379
 	launch default 1 --new --protocol zab
 	grep -q ' ready .*protocol=zab' default.log
-	paxosctl put -t 1m color red
+	paxosctl put --store-timeout 1m color red
 	./stop "$pid_default"
 	paxosctl restore --protocol raft default.paxosd new
 	launch default 1 --data new

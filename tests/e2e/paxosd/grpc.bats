@@ -119,7 +119,7 @@ lock_has_keys()
 	local token
 
 	start --data d
-	paxosctl user add -t 1m root <<<secret
+	paxosctl user add --store-timeout 1m root <<<secret
 	paxosctl user grant-role root root
 	paxosctl auth enable
 	token=$(curl -fsS "$HOLDFAST_STORE/v3/auth/authenticate" \
@@ -143,7 +143,7 @@ lock_has_keys()
 	start --data d --tls-cert server.pem --tls-key server.key --tls-ca ca.pem --tls-crl ca.crl
 	HOLDFAST_STORE=https://${HOLDFAST_STORE#http://}
 	export HOLDFAST_TLS_CA=ca.pem HOLDFAST_TLS_CERT=root.pem HOLDFAST_TLS_KEY=root.key
-	paxosctl user add -t 1m root --no-password
+	paxosctl user add --store-timeout 1m root --no-password
 	paxosctl user grant-role root root
 	paxosctl user add ann --no-password
 	paxosctl role add reader

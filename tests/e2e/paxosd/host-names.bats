@@ -42,7 +42,7 @@ start_on()
 	sed -i s/127.0.1.1/10.0.0.1/ db1.hosts
 	start_on db1
 	start_on db2 --listen-peer 10.0.0.2:2380
-	wait_until 120 on db1 paxosctl put -t 5s -s http://127.0.0.1:2379 color red
+	wait_until 120 on db1 paxosctl put --store-timeout 5s -s http://127.0.0.1:2379 color red
 	run -1 grep loopback db1.log db2.log
 }
 

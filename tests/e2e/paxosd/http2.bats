@@ -56,9 +56,9 @@ peak_kb()
 	for attack in rapid-reset continuation settings ping empty-data streams; do
 		"$client" "$attack" "$address" 3>&- 4>&- &
 		attacker=$!
-		paxosctl put -t 1m k "$attack"
+		paxosctl put --store-timeout 1m k "$attack"
 		wait "$attacker" || fail "$attack"
-		run -0 paxosctl get -t 1m k
+		run -0 paxosctl get --store-timeout 1m k
 		assert_output_is "$attack"
 	done
 	[[ $HOLDFAST_MODE != release ]] || (($(peak_kb) - before_kb < 64 * 1024))

@@ -22,10 +22,10 @@ seed_cluster()
 
 	launch seed 9 --data first --new
 	export HOLDFAST_STORE=http://$net.9:2379
-	paxosctl put -t 1m color red
-	paxosctl snapshot -t 1m right
-	paxosctl put -t 1m color blue
-	paxosctl snapshot -t 1m wrong
+	paxosctl put --store-timeout 1m color red
+	paxosctl snapshot --store-timeout 1m right
+	paxosctl put --store-timeout 1m color blue
+	paxosctl snapshot --store-timeout 1m wrong
 	stop_member seed
 	paxosctl restore -c "$(list_of a b c)" --protocol "$1" right data
 	paxosctl restore -c "$(list_of a b c)" --protocol "$1" wrong other
@@ -37,12 +37,12 @@ seed_cluster()
 
 has_alarm()
 {
-	paxosctl alarm -t 1m 2>&1 | grep -q CORRUPT
+	paxosctl alarm --store-timeout 1m 2>&1 | grep -q CORRUPT
 }
 
 has_no_alarm()
 {
-	assert_no_output paxosctl alarm -t 1m
+	assert_no_output paxosctl alarm --store-timeout 1m
 }
 
 # bats test_tags=ci
@@ -57,7 +57,7 @@ has_no_alarm()
 		launch a 1 --data data/a
 		launch b 2 --data data/b
 		launch c 3 --data data/c
-		wait_until 120 paxosctl put -t 5s new "$protocol"
+		wait_until 120 paxosctl put --store-timeout 5s new "$protocol"
 		ended c
 		assert_status 65
 		grep -q 'exiting because .* differs from that of the majority' c.log
@@ -67,7 +67,7 @@ has_no_alarm()
 		assert_stderr_has 'paxosctl member replace'
 
 		rm -r data/c
-		paxosctl member replace -t 2m c >row 3>&- 4>&- &
+		paxosctl member replace --store-timeout 2m c >row 3>&- 4>&- &
 		replacing=$!
 		wait_until 120 test -s row
 		launch_joining c 3 --data data/c --protocol "$protocol"
@@ -91,10 +91,10 @@ has_no_alarm()
 		export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379,http://$net.3:2379
 		wait_until 120 grep -q 'confirm that this member is new missing=b needed=1' a.log
 		wait_until 120 grep -q "no link member=b why=.$net.2:2380: connection refused" a.log
-		run_tool paxosctl put -t 1s color red
+		run_tool paxosctl put --store-timeout 1s color red
 		assert_status 69
 		launch b 2 --cluster "$(list_of a b c)" --protocol "$protocol"
-		wait_until 120 paxosctl put -t 5s color "$protocol"
+		wait_until 120 paxosctl put --store-timeout 5s color "$protocol"
 
 		# The two members with data form a quorum, but a member that lost its data does not
 		# count.
@@ -114,10 +114,10 @@ has_no_alarm()
 	choose_net
 	launch a 1 --cluster "$(list_of a)" --protocol raft --new
 	export HOLDFAST_STORE=http://$net.1:2379
-	wait_until 120 paxosctl put -t 5s color red
-	run_tool paxosctl member add -t 1m '' "$net.4:2380"
+	wait_until 120 paxosctl put --store-timeout 5s color red
+	run_tool paxosctl member add --store-timeout 1m '' "$net.4:2380"
 	assert_status 64
-	paxosctl member add -t 1m d "$net.4:2380"
+	paxosctl member add --store-timeout 1m d "$net.4:2380"
 
 	# A member with the wrong protocol exits without creating a data directory.
 	run_tool paxosd -n d -l "$net.4:2379" --cluster "$(list_of_store)" --protocol zab
@@ -128,8 +128,8 @@ has_no_alarm()
 	# An invalid replacement must be refused before the old member is removed.
 	run_tool paxosctl member replace d "http://$net.4"
 	assert_status 64
-	paxosctl member -t 1m | grep -q "http://$net.4:2380\$"
-	paxosctl member remove -t 1m "http://$net.4:2380"
+	paxosctl member --store-timeout 1m | grep -q "http://$net.4:2380\$"
+	paxosctl member remove --store-timeout 1m "http://$net.4:2380"
 	assert_equal "$(roles)" $'a\tvoter'
 }
 
@@ -139,12 +139,12 @@ has_no_alarm()
 	choose_net
 	launch a 1 --cluster "$(list_of a)" --protocol raft --new
 	export HOLDFAST_STORE=http://$net.1:2379
-	wait_until 120 paxosctl put -t 5s color red
+	wait_until 120 paxosctl put --store-timeout 5s color red
 	url=http://$net.4:2380
 	curl -fsS "$HOLDFAST_STORE/v3/cluster/member/add" \
 		-d "{\"peerURLs\":[\"$url\"],\"isLearner\":true}"
-	assert_equal "$(paxosctl member -t 1m --json | jq -c "$filter")" "[null,[],[\"$url\"]]"
-	assert_equal "$(paxosctl member -t 1m | grep learner | cut -f 2-)" $'\tlearner\t\t'"$url"
+	assert_equal "$(paxosctl member --store-timeout 1m --json | jq -c "$filter")" "[null,[],[\"$url\"]]"
+	assert_equal "$(paxosctl member --store-timeout 1m | grep learner | cut -f 2-)" $'\tlearner\t\t'"$url"
 }
 
 @test "members: a member list creates a cluster only at a start that is marked as new" {
@@ -162,12 +162,12 @@ has_no_alarm()
 		launch_as_is $member -d "${member% *}.paxosd" --cluster "$list"
 		[ ! -e "${member% *}.paxosd/new" ]
 	done
-	wait_until 120 paxosctl put -t 5s color red
+	wait_until 120 paxosctl put --store-timeout 5s color red
 
 	# The same command line serves the replacement, and its restarts.
 	stop_member c
 	rm -r c.paxosd
-	paxosctl member replace -t 2m c >row 3>&- 4>&- &
+	paxosctl member replace --store-timeout 2m c >row 3>&- 4>&- &
 	wait_until 120 test -s row
 	for _ in joins restarts; do
 		launch_as_is c 3 -d c.paxosd --cluster "$list"
@@ -181,19 +181,19 @@ has_no_alarm()
 	local before
 
 	launch_three
-	wait_until 120 paxosctl put -t 5s color red
+	wait_until 120 paxosctl put --store-timeout 5s color red
 	stop_member c
 	rm -r c.paxosd
-	paxosctl member replace -t 2m c >row 3>&- 4>&- &
+	paxosctl member replace --store-timeout 2m c >row 3>&- 4>&- &
 	wait_until 120 test -s row
 	launch_joining c 3
 	wait_until 120 is_voter c
-	before=$(paxosctl member -t 1m)
+	before=$(paxosctl member --store-timeout 1m)
 
-	run_tool paxosctl member replace -t 1m c
+	run_tool paxosctl member replace --store-timeout 1m c
 	assert_status 1
 	assert_stderr_has 'it is a running voter'
-	assert_equal "$(paxosctl member -t 1m)" "$before"
+	assert_equal "$(paxosctl member --store-timeout 1m)" "$before"
 	kill -0 "$pid_c"
 }
 
@@ -210,7 +210,7 @@ launch_by_log()
 # clients_find HOST...: succeed if the members, sorted by name, advertise these client hosts.
 clients_find()
 {
-	assert_equal "$(paxosctl member -t 5s | sort -k 2 | cut -f 4)" \
+	assert_equal "$(paxosctl member --store-timeout 5s | sort -k 2 | cut -f 4)" \
 		"$(printf 'http://%s:2379\n' "$@")"
 }
 
@@ -220,17 +220,17 @@ clients_find()
 
 	for protocol in $(protocols_here); do
 		launch_three --protocol "$protocol"
-		wait_until 120 paxosctl put -t 5s color "$protocol"
+		wait_until 120 paxosctl put --store-timeout 5s color "$protocol"
 		wait_until 60 clients_find "$net.1" "$net.2" "$net.3"
 		for move in 'c 4' 'a 5' 'b 6'; do
 			read -r name host <<<"$move"
-			wait_until 120 paxosctl member update -t 5s "$name" "$net.$host:2380"
+			wait_until 120 paxosctl member update --store-timeout 5s "$name" "$net.$host:2380"
 			stop_member "$name"
 			launch_by_log "$name" "$host"
 			HOLDFAST_STORE+=,http://$net.$host:2379
 		done
 		HOLDFAST_STORE=http://$net.4:2379,http://$net.5:2379,http://$net.6:2379
-		wait_until 60 paxosctl health -t 2s
+		wait_until 60 paxosctl health --store-timeout 2s
 		wait_until 60 clients_find "$net.5" "$net.6" "$net.4"
 		stop_members
 	done
@@ -252,9 +252,9 @@ clients_find()
 
 		wait_until 120 find_leader
 		first=$leading
-		others=$(paxosctl member -t 1m | cut -f 2 | grep -vx "$first")
+		others=$(paxosctl member --store-timeout 1m | cut -f 2 | grep -vx "$first")
 		for name in "$first" "${others%%$'\n'*}"; do
-			paxosctl member remove -t 2m "$name"
+			paxosctl member remove --store-timeout 2m "$name"
 			ended "$name"
 			assert_status 77
 			grep -q 'removed from the cluster' "$name.log"
@@ -275,11 +275,11 @@ clients_find()
 	LD_PRELOAD=$PWD/bad_disk.so BAD_DISK=$PWD/bad \
 		launch c 3 --cluster "$(list_of a b c)" --protocol raft
 	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379
-	wait_until 120 paxosctl put -t 5s -s "http://$net.3:2379" color red
+	wait_until 120 paxosctl put --store-timeout 5s -s "http://$net.3:2379" color red
 	mkfifo bad
-	wait_until 120 paxosctl put -t 5s color blue
+	wait_until 120 paxosctl put --store-timeout 5s color blue
 	exec 5>bad # blocks until c syncs
-	paxosctl member remove -t 2m c
+	paxosctl member remove --store-timeout 2m c
 	wait_until 120 grep -q 'removed from the cluster' c.log
 	kill "$pid_c"
 	wait_until 120 grep -q 'daemon: ending' c.log
@@ -296,7 +296,7 @@ clients_find()
 		# After a failure, a client tries the next member, which was restarted longest ago.
 		for name in 'c 3' 'b 2' 'a 1' 'c 3' 'b 2' 'a 1'; do
 			let_work 100
-			wait_until 120 paxosctl health -t 5s
+			wait_until 120 paxosctl health --store-timeout 5s
 			end_member "${name% *}"
 			assert_status 0
 			cat "${name% *}.log" >>all.log
@@ -341,13 +341,13 @@ is_watched()
 
 	launch_three
 	for host in 1 2 3; do # every member has connected to the others
-		paxosctl put -t 1m -s "http://$net.$host:2379" other 0
+		paxosctl put --store-timeout 1m -s "http://$net.$host:2379" other 0
 	done
-	id=$(paxosctl status -t 1m | awk -F '\t' 'NR == 1 { print $3 }')
+	id=$(paxosctl status --store-timeout 1m | awk -F '\t' 'NR == 1 { print $3 }')
 	kill -STOP "$pid_c"
-	paxosctl alarm -t 1m -s "http://$net.3:2379" >alarms 3>&- 4>&- &
+	paxosctl alarm --store-timeout 1m -s "http://$net.3:2379" >alarms 3>&- 4>&- &
 	asked=$!
-	paxosctl put -t 1m other 1 # ensures that there is a leader
+	paxosctl put --store-timeout 1m other 1 # ensures that there is a leader
 	curl -sS -m 60 "http://$net.1:2379/v3/maintenance/alarm" \
 		-d "{\"action\":\"ACTIVATE\",\"alarm\":\"NOSPACE\",\"memberID\":\"$id\"}" |
 		grep -q NOSPACE
@@ -383,7 +383,7 @@ is_watched()
 	list=$(list_of a b c)
 	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379
 	launch old 1 --new
-	wait_until 120 paxosctl put -t 5s color red
+	wait_until 120 paxosctl put --store-timeout 5s color red
 	paxosctl snapshot saved
 	stop_member old
 	paxosctl restore --cluster "$list" saved new
@@ -394,7 +394,7 @@ is_watched()
 	launch b 2 --cluster "$list"
 	for _ in 1 2 3; do
 		rm -r c.paxosd
-		paxosctl member replace -t 2m c >row 3>&- 4>&- &
+		paxosctl member replace --store-timeout 2m c >row 3>&- 4>&- &
 		replacing=$!
 		wait_until 120 test -s row
 		launch_joining c 3
@@ -425,12 +425,12 @@ etcd_snapshot_fails()
 	export HOLDFAST_STORE=http://$net.1:2379
 	launch a 1 --cluster "$list" --election 100ms
 	launch b 2 --cluster "$list" --election 100ms
-	wait_until 120 paxosctl put -t 5s color red
+	wait_until 120 paxosctl put --store-timeout 5s color red
 	stop_member b
-	assert_equal "$(paxosctl get -t 1m --stale color)" red
+	assert_equal "$(paxosctl get --store-timeout 1m --stale color)" red
 	etcd_snapshot_fails "$HOLDFAST_STORE"
 	echo earlier >backup
-	run -69 paxosctl snapshot -t 500ms backup
+	run -69 paxosctl snapshot --store-timeout 500ms backup
 	assert_output_has 'paxosctl restore'
 	assert_file_is backup earlier
 	stop_member a
@@ -439,16 +439,16 @@ etcd_snapshot_fails()
 	curl -sS "$HOLDFAST_STORE/v3/kv/range" -d '{"key":"Y29sb3I=","serializable":true}' >answer
 	assert_equal "$(jq .code answer)" 14
 	etcd_snapshot_fails "$HOLDFAST_STORE"
-	run -69 paxosctl snapshot -t 500ms saved
+	run -69 paxosctl snapshot --store-timeout 500ms saved
 	[ ! -e saved ]
 	launch b 2 --cluster "$list" --election 100ms
-	wait_until 120 paxosctl get -t 5s --stale color
+	wait_until 120 paxosctl get --store-timeout 5s --stale color
 }
 
 @test "members: a member accepts clients on several addresses and publishes --advertise" {
 	choose_net
 	launch a 1 --new -l "$net.9:2379" --advertise db1:2379
-	paxosctl put -t 1m -s "http://$net.1:2379" color red
+	paxosctl put --store-timeout 1m -s "http://$net.1:2379" color red
 	export HOLDFAST_STORE=http://$net.9:2379
 	assert_equal "$(paxosctl get color)" red
 	clients_find db1
@@ -485,7 +485,7 @@ advertises_port()
 @test "members: a wildcard client address is advertised with the peer host, without --cluster too" {
 	choose_net
 	launch_on_any data --new --cluster "$(list_of a)"
-	paxosctl snapshot -t 1m backup
+	paxosctl snapshot --store-timeout 1m backup
 	end_member a
 	launch_on_any data
 	end_member a
@@ -516,7 +516,7 @@ ask_as()
 
 	make_key key
 	launch_three --key-file key
-	wait_until 120 paxosctl put -t 5s color red
+	wait_until 120 paxosctl put --store-timeout 5s color red
 	for host in 1 2 3; do
 		"$HOLDFAST_BUILD/tests/lib/stranger" "$net.$host:2380" 200 0 </dev/null \
 			>>strangers 3>&- 4>&- &
@@ -526,7 +526,7 @@ ask_as()
 		end_member "${member% *}"
 		# shellcheck disable=SC2086 # name and host
 		launch $member --key-file key
-		wait_until 60 paxosctl health -t 5s
+		wait_until 60 paxosctl health --store-timeout 5s
 	done
 	grep -q 'too many unauthenticated connections' ./*.log
 }
@@ -537,13 +537,13 @@ ask_as()
 	export HOLDFAST_STORE=http://$net.1:2379
 	launch old 1 --new
 	for key in {1..8}; do
-		head -c 750000 /dev/urandom | base64 | paxosctl put -t 1m "$key"
+		head -c 750000 /dev/urandom | base64 | paxosctl put --store-timeout 1m "$key"
 	done
-	paxosctl snapshot -t 1m saved
+	paxosctl snapshot --store-timeout 1m saved
 	stop_member old
 	paxosctl restore --cluster "$(list_of a)" saved new
 	launch a 1 -d new/a
-	paxosctl member add -t 1m b "$net.2:2380"
+	paxosctl member add --store-timeout 1m b "$net.2:2380"
 	LD_PRELOAD=$PWD/slow_disk.so SLOW_DISK=b.log SLOW_DISK_UNTIL='catching up' \
 		launch_joining b 2
 	wait_until 120 grep -q 'caught up' b.log

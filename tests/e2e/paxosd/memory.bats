@@ -35,14 +35,14 @@ put_values()
 				value = value "0123456789"
 			for (i = 0; i < 100; i++)
 				print "put", prefix "/" i, value
-		}' | paxosctl txn -t 1m >/dev/null
+		}' | paxosctl txn --store-timeout 1m >/dev/null
 	done
 }
 
 # assert_c_is_small: wait until c has all keys, and compare its memory with that of a.
 assert_c_is_small()
 {
-	paxosctl put -t 1m last "$((++round))"
+	paxosctl put --store-timeout 1m last "$((++round))"
 	wait_until 120 reads "http://$net.3:2379" last "$round"
 	wait_until 20 is_as_small_as_a c || fail "a: $(resident_kib a), c: $(resident_kib c) KiB"
 }
@@ -54,7 +54,7 @@ assert_c_is_small()
 	launch a 1 --cluster "$(list_of a b)"
 	launch b 2 --cluster "$(list_of a b)"
 	put_values first 60
-	paxosctl member add -t 2m c "http://$net.3:2380"
+	paxosctl member add --store-timeout 2m c "http://$net.3:2380"
 	launch_joining c 3
 	assert_c_is_small
 

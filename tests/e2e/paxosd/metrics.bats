@@ -41,7 +41,7 @@ responds()
 
 @test "paxosd: the manual lists exactly the metrics, on both ports" {
 	launch_monitored
-	paxosctl put -t 1m k v
+	paxosctl put --store-timeout 1m k v
 	for port in 2379 2381; do
 		curl -sSf "$(url_of a "$port")/metrics" >metrics
 		assert_metrics_match_manual metrics paxosd.1 paxosd
@@ -121,7 +121,7 @@ loses_quorum()
 	launch a 1 --new --quota 1M --metrics "$net.1:2381"
 	export HOLDFAST_STORE=http://$net.1:2379
 	for key in 1 2 3; do
-		head -c 600000 /dev/zero | paxosctl put -t 1m "$key" || true
+		head -c 600000 /dev/zero | paxosctl put --store-timeout 1m "$key" || true
 	done
 	wait_until 60 metric_is "$(url_of a)" 'paxosd_alarm_active.alarm="NOSPACE".' 1
 	metric_is "$(url_of a)" 'paxosd_alarm_active.alarm="CORRUPT".' 0
@@ -129,7 +129,7 @@ loses_quorum()
 	metric_exceeds "$(url_of a)" etcd_mvcc_db_total_size_in_bytes 1048576
 	responds "$(url_of a)/readyz" 'ok 200'
 	responds "$(url_of a)/health" '{"health":"false","reason":"ALARM NOSPACE"}503'
-	run_tool paxosctl health -t 1m
+	run_tool paxosctl health --store-timeout 1m
 	assert_status 1
 	assert_stderr_has 'ALARM NOSPACE'
 	# The time for starting up is not an election.
@@ -190,14 +190,14 @@ is_waiting()
 	head -c 1000000 /dev/urandom >value
 	# The log is trimmed only after the second snapshot.
 	for i in {1..72}; do
-		paxosctl put -t 1m k <value
+		paxosctl put --store-timeout 1m k <value
 		((i % 36)) || wait_until 60 metric_is "$HOLDFAST_STORE" \
 			paxosd_snapshot_failures_total $((i / 36))
 	done
 	end_member a
 	rmdir a.paxosd/snapshot.*
 	launch a 1
-	assert_equal "$(paxosctl get -t 1m first)" v
+	assert_equal "$(paxosctl get --store-timeout 1m first)" v
 }
 
 @test "paxosd: a snapshot that cannot be written is logged and counted" {
@@ -209,7 +209,7 @@ is_waiting()
 	printf 'a.paxosd/snapshot.%016x.new\n' {1..500} | xargs mkdir
 	head -c 1000000 /dev/urandom >value
 	for _ in {1..36}; do
-		paxosctl put -t 1m k <value
+		paxosctl put --store-timeout 1m k <value
 	done
 	wait_until 60 grep -q 'error disk: cannot write or open a snapshot.*is a directory' a.log
 	curl -fsS "$HOLDFAST_STORE/metrics" | grep -x 'paxosd_snapshot_failures_total 1'

@@ -226,7 +226,7 @@ login()
 	paxosctl restore "$SAVED/closed.db" new
 	start --data new
 	export HOLDFAST_USER=root:secret
-	run ! paxosctl user passwd -t 1m alice <<<"${longest}x"
+	run ! paxosctl user passwd --store-timeout 1m alice <<<"${longest}x"
 	assert_output_has 'longer than 72 bytes'
 	etcd_at "$HOLDFAST_STORE" --user root:secret user passwd --interactive=false root \
 		<<<"$longest"

@@ -16,7 +16,7 @@ teardown()
 # try_put KEY VALUE: attempt one write with a short timeout.
 try_put()
 {
-	paxosctl put -t 5s "$1" "$2"
+	paxosctl put --store-timeout 5s "$1" "$2"
 }
 
 @test "paxosd: --help succeeds, and an empty --name is refused" {
@@ -28,15 +28,15 @@ try_put()
 
 @test "paxosd: acknowledged writes survive kill -9 and a clean restart" {
 	start --data d
-	paxosctl put -t 1m a 1
+	paxosctl put --store-timeout 1m a 1
 	kill -KILL "$pid"
 	wait "$pid" || true
 	start --data d
-	assert_equal "$(paxosctl get -t 1m a)" 1
-	paxosctl put -t 1m a 2
+	assert_equal "$(paxosctl get --store-timeout 1m a)" 1
+	paxosctl put --store-timeout 1m a 2
 	finish
 	start --data d
-	assert_equal "$(paxosctl get -t 1m a)" 2
+	assert_equal "$(paxosctl get --store-timeout 1m a)" 2
 	finish
 }
 
@@ -55,27 +55,27 @@ raise_revision()
 	local far=2000000000000000 number
 
 	start --data d --keep-revisions 20
-	paxosctl put -t 1m first 0
-	paxosctl watch -t 1m --now --count 2 first >events 3>&- &
+	paxosctl put --store-timeout 1m first 0
+	paxosctl watch --store-timeout 1m --now --count 2 first >events 3>&- &
 	watcher=$!
 	wait_until 60 test -s events
 	assert_equal "$(raise_revision "$far" | jq -r .header.revision)" "$far"
 	assert_equal "$(raise_revision 5 | jq -r .header.revision)" "$far"
 	raise_revision 9000000000000000000 | grep -q 'must be between'
-	assert_equal "$(paxosctl put -t 1m first 1)" $((far + 1))
+	assert_equal "$(paxosctl put --store-timeout 1m first 1)" $((far + 1))
 	wait "$watcher"
 	grep -qw $((far + 1)) events
-	paxosctl snapshot -t 1m backup
+	paxosctl snapshot --store-timeout 1m backup
 	paxosctl restore backup restored
 	for number in $(seq 2 30); do
-		paxosctl put -t 1m first "$number"
+		paxosctl put --store-timeout 1m first "$number"
 	done
 	wait_until 60 is_compacted $((far + 1))
-	assert_equal "$(paxosctl get -t 1m --revision $((far + 11)) first)" 11
+	assert_equal "$(paxosctl get --store-timeout 1m --revision $((far + 11)) first)" 11
 	kill -KILL "$pid"
 	wait "$pid" || true
 	start --data d
-	assert_equal "$(paxosctl put -t 1m first last)" $((far + 31))
+	assert_equal "$(paxosctl put --store-timeout 1m first last)" $((far + 31))
 	finish
 }
 
@@ -85,7 +85,7 @@ raise_revision()
 
 	start --data d --keep-revisions 20
 	for number in $(seq 30); do
-		paxosctl put -t 1m first "$number" >revision
+		paxosctl put --store-timeout 1m first "$number" >revision
 	done
 	wait_until 60 is_compacted 2
 	assert_equal "$(paxosctl get --revision $(($(cat revision) - 19)) first)" 11
@@ -93,8 +93,8 @@ raise_revision()
 
 	# The old values of these five keys alone exceed the quota.
 	start --data e --quota 8M
-	paxosctl put -t 1m first 1
-	paxosctl bench put -t 1m --key-count 5 --value-size 20000 --count 600 --rate 100 \
+	paxosctl put --store-timeout 1m first 1
+	paxosctl bench put --store-timeout 1m --key-count 5 --value-size 20000 --count 600 --rate 100 \
 		--no-progress |
 		tee result
 	grep -qx $'refused\t0' result
@@ -104,7 +104,7 @@ raise_revision()
 
 	# Now exceed the quota with live data.
 	head -c 500000 /dev/zero | tr '\0' x >large
-	while paxosctl put -t 1m "large$number" <large 2>printed; do
+	while paxosctl put --store-timeout 1m "large$number" <large 2>printed; do
 		((++number < 200)) || fail 'it is never full' || return 1
 	done
 	grep -q 'space exceeded$' printed
@@ -115,7 +115,7 @@ raise_revision()
 	assert_equal "$(paxosctl get first)" 1
 	paxosctl del --prefix large
 	paxosctl alarm disarm
-	paxosctl put -t 1m first 2
+	paxosctl put --store-timeout 1m first 2
 	wait_until 60 grep -q 'accepts writes again' log
 	finish
 }
@@ -131,7 +131,7 @@ raise_revision()
 	assert_status 64
 	assert_stderr_has '--ready-fd 77: not an open file descriptor'
 	start --data d --election 60ms
-	paxosctl put -t 1m a 1
+	paxosctl put --store-timeout 1m a 1
 	finish
 }
 
@@ -150,9 +150,9 @@ lease_has()
 	local lease keeper
 
 	start --data d
-	lease=$(paxosctl lease grant -t 1m 9s | cut -f 1)
+	lease=$(paxosctl lease grant --store-timeout 1m 9s | cut -f 1)
 	wait_until 60 lease_has "$lease" -lt 8
-	timeout 60 paxosctl lease keep -t 1h "$lease" 2>printed 3>&- 4>&- &
+	timeout 60 paxosctl lease keep --store-timeout 1h "$lease" 2>printed 3>&- 4>&- &
 	keeper=$!
 	wait_until 60 lease_has "$lease" -gt 7
 	kill -STOP "$pid"
@@ -167,7 +167,7 @@ lease_has()
 @test "paxosd: a snapshot download times out if the server stops responding" {
 	start --data d
 	begin_unread_snapshot
-	hold_clock_until stopped paxosctl snapshot -t 500ms copy 2>printed 3>&- 4>&- &
+	hold_clock_until stopped paxosctl snapshot --store-timeout 500ms copy 2>printed 3>&- 4>&- &
 	wait_until 60 grep -q 'waiting for the server' printed
 	kill -STOP "$pid"
 	touch stopped
@@ -184,7 +184,7 @@ lease_has()
 begin_unread_snapshot()
 {
 	for key in $(seq 30); do
-		head -c 1000000 /dev/zero | paxosctl put -t 1m "key$key" >revision
+		head -c 1000000 /dev/zero | paxosctl put --store-timeout 1m "key$key" >revision
 	done
 	mkfifo unread
 	exec 8<>unread
@@ -198,7 +198,7 @@ begin_unread_snapshot()
 @test "paxosd: a snapshot waits until the previous one has finished" {
 	start --data d
 	begin_unread_snapshot
-	paxosctl snapshot -t 1m copy 2>printed 3>&- 4>&- &
+	paxosctl snapshot --store-timeout 1m copy 2>printed 3>&- 4>&- &
 	wait_until 60 grep -q 'waiting for the server: holdfast: another snapshot' printed
 	kill "$other"
 	wait $!
@@ -223,7 +223,7 @@ is_refused_a_snapshot()
 	wait_until 60 grep -q ' ready .*clients=' log
 	HOLDFAST_STORE=http://$(sed -n 's/.* ready .*clients=\([^ ]*\).*/\1/p' log)
 	export HOLDFAST_STORE
-	paxosctl put -t 1m a 1
+	paxosctl put --store-timeout 1m a 1
 	finish
 }
 
@@ -231,7 +231,7 @@ is_refused_a_snapshot()
 # addresses after it has started.
 member_has()
 {
-	[[ $(paxosctl member -t 1m | cut -f "$1") =~ ^$2$ ]]
+	[[ $(paxosctl member --store-timeout 1m | cut -f "$1") =~ ^$2$ ]]
 }
 
 @test "paxosd: the member list shows the addresses that it listens on" {
@@ -241,7 +241,7 @@ member_has()
 	start --data e -l '*:0' --insecure -c default=127.0.0.1:1/db1:2379 --listen-peer 127.0.0.1:0
 	HOLDFAST_STORE=http://127.0.0.1:${HOLDFAST_STORE##*:}
 	wait_until 60 member_has 4 "http://127.0.0.1:[1-9][0-9]*,$HOLDFAST_STORE"
-	paxosctl member -t 1m --json | jq -e '.client_urls[1:] == [env.HOLDFAST_STORE]'
+	paxosctl member --store-timeout 1m --json | jq -e '.client_urls[1:] == [env.HOLDFAST_STORE]'
 	finish
 	start --data f --listen-peer 127.0.0.1:0
 	wait_until 60 member_has 5 'http://127.0.0.1:[1-9][0-9]*'
@@ -268,7 +268,7 @@ watches()
 	LD_PRELOAD=$PWD/bad_disk.so BAD_DISK=$PWD/bad start -d data
 	paxosctl put a 1
 	mkfifo bad
-	hold_clock_until stalled paxosctl put -t 300ms a 2 3>&- &
+	hold_clock_until stalled paxosctl put --store-timeout 300ms a 2 3>&- &
 	exec 5>bad # blocks until the server syncs
 	touch stalled
 	assert_job_status "$!" 120
@@ -354,7 +354,7 @@ has_ended()
 		wait_until 120 grep -q ' leader member=n' log
 		signal_member KILL "$(cluster_leader)"
 		wait_until 120 try_put after "$protocol"
-		assert_equal "$(paxosctl get -t 1m before)" "$protocol"
+		assert_equal "$(paxosctl get --store-timeout 1m before)" "$protocol"
 		stop_cluster
 		assert_sound
 		assert_no_output ls temp

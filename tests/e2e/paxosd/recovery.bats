@@ -20,8 +20,8 @@ teardown()
 	choose_net
 	export HOLDFAST_STORE=http://$net.1:2379
 	launch old 1 --new --protocol raft
-	paxosctl put -t 1m color red
-	paxosctl snapshot -t 1m saved
+	paxosctl put --store-timeout 1m color red
+	paxosctl snapshot --store-timeout 1m saved
 	stop_member old
 	for protocol in raft ''; do
 		paxosctl restore --cluster "$(list_of a)" saved "new$protocol"
@@ -54,14 +54,14 @@ launch_with_stale_member()
 
 	launch_with_stale_member
 	for key in $(seq 30); do
-		head -c 1000000 /dev/zero | paxosctl put -t 1m "key$key"
+		head -c 1000000 /dev/zero | paxosctl put --store-timeout 1m "key$key"
 	done
 	mkfifo unread
 	exec 8<>unread
 	curl -sSN "$HOLDFAST_STORE/v3/maintenance/snapshot" -d '{}' >unread 8>&- 3>&- 4>&- &
 	reader=$!
 	head -c 1000 <&8 >begun
-	paxosctl snapshot -t 1m -s "$HOLDFAST_STORE,http://$net.3:2379" saved &>printed 3>&- 4>&- &
+	paxosctl snapshot --store-timeout 1m -s "$HOLDFAST_STORE,http://$net.3:2379" saved &>printed 3>&- 4>&- &
 	saving=$!
 	wait_until 120 test -s printed
 	kill "$reader"
@@ -110,11 +110,11 @@ leave_snapshot()
 	choose_net
 	export HOLDFAST_STORE=http://$net.1:2379
 	launch first 1 --new
-	paxosctl put -t 1m color red
+	paxosctl put --store-timeout 1m color red
 	stop_member first
 	paxosctl restore --protocol raft first.paxosd old
 	launch default 1 -d old
-	paxosctl put -t 1m shape round
+	paxosctl put --store-timeout 1m shape round
 	stop_member default
 }
 
@@ -178,7 +178,7 @@ launch_mixed()
 {
 	choose_net
 	launch old 1 --new
-	paxosctl snapshot -t 1m -s "http://$net.1:2379" saved
+	paxosctl snapshot --store-timeout 1m -s "http://$net.1:2379" saved
 	stop_member old
 	paxosctl restore --cluster "$(list_of a b c)" saved new
 	launch_as_is a 1 -d new/a --protocol raft
@@ -197,11 +197,11 @@ launch_mixed()
 @test "recovery: health mentions a majority and a restore only if no server has a quorum" {
 	launch_mixed
 	export HOLDFAST_STORE=http://$net.3:2379,http://$net.1:2379,http://$net.2:2379
-	run -1 paxosctl health -t 5s
+	run -1 paxosctl health --store-timeout 5s
 	[[ $output != *majority* ]] || fail "$output"
 	assert_output_has 'the cluster has a quorum'
 	stop_member a
 	stop_member b
-	run ! paxosctl health -t 2s
+	run ! paxosctl health --store-timeout 2s
 	[[ $output == *'permanently lost: stop all members'*'paxosctl restore'* ]] || fail "$output"
 }

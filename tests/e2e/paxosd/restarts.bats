@@ -23,7 +23,7 @@ put_megabytes()
 	local number
 
 	for number in $(seq "$1"); do
-		head -c 1000000 /dev/zero | paxosctl put -t 1m "large$number" >/dev/null
+		head -c 1000000 /dev/zero | paxosctl put --store-timeout 1m "large$number" >/dev/null
 	done
 }
 
@@ -43,7 +43,7 @@ restart_three()
 	wait_until 120 paxosctl put color red
 	put_megabytes 10
 	restart_three
-	paxosctl member add -t 2m d "http://$net.4:2380"
+	paxosctl member add --store-timeout 2m d "http://$net.4:2380"
 	put_megabytes 10
 	restart_three
 	reads "$HOLDFAST_STORE" color red
@@ -68,6 +68,6 @@ has_started()
 	wait_until 120 has_started 6
 	network slow '*' '*' 2500000 0 0
 	network heal '*' '*'
-	paxosctl put -t 1m color blue
+	paxosctl put --store-timeout 1m color blue
 	assert_sound
 }

@@ -220,7 +220,7 @@ open_watch()
 	assert_equal "$(uniq -c codes | xargs)" '32 200 20 429'
 	assert_compare "$(grep -c 'too many streams for one user .*identity=root' log)" -lt 20
 	grep -q 'too many streams for one user .*identity=root' log
-	HOLDFAST_USER=root:secret paxosctl put -t 60s b 1
+	HOLDFAST_USER=root:secret paxosctl put --store-timeout 60s b 1
 	finish
 }
 
@@ -237,7 +237,7 @@ cpu_ticks()
 	paxosctl user grant-role root root
 	paxosctl auth enable
 	before=$(cpu_ticks)
-	HOLDFAST_USER=root:wrong run -77 paxosctl put -t 60s a 1
+	HOLDFAST_USER=root:wrong run -77 paxosctl put --store-timeout 60s a 1
 	one=$(($(cpu_ticks) - before + 1))
 	grep -q 'warning audit: login failed address=127.0.0.1:.* identity=root' log
 	seq 500 | sed "s,.*,url = $HOLDFAST_STORE/v3/auth/authenticate," >urls

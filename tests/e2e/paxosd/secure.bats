@@ -67,7 +67,7 @@ put_until_stopped()
 	local count=0
 
 	until [ -e "$1.stop" ]; do
-		paxosctl put -t 1m "$1/counter" $((++count)) >/dev/null
+		paxosctl put --store-timeout 1m "$1/counter" $((++count)) >/dev/null
 		echo "$count" >>"$1.puts"
 	done
 }
@@ -79,9 +79,9 @@ start_clients()
 	dlock --store-timeout 1m -T 1m "$1" -- \
 		sh -c ': >"$0.held"; cat "$0.release"' "$1" 2>>errors 3>&- &
 	echo "$!" >"$1.holder"
-	paxosctl watch -t 1m --from-rev 1 "$1/counter" >"$1.watched" 2>>errors 3>&- &
+	paxosctl watch --store-timeout 1m --from-rev 1 "$1/counter" >"$1.watched" 2>>errors 3>&- &
 	echo "$!" >"$1.watch"
-	paxosctl bench put -t 1m --clients 6 --rate 200 --duration 1h --no-progress \
+	paxosctl bench put --store-timeout 1m --clients 6 --rate 200 --duration 1h --no-progress \
 		>"$1.result" 2>>errors 3>&- &
 	echo "$!" >"$1.bench"
 	put_until_stopped "$1" 2>>errors 3>&- &
@@ -233,7 +233,7 @@ has_no_clients_of()
 
 	# Nothing that was valid before is accepted now.
 	for host in "$net".{1,2,3}; do
-		run ! paxosctl get -t 10s -s "http://$host:2379" tls/counter
+		run ! paxosctl get --store-timeout 10s -s "http://$host:2379" tls/counter
 		assert_output_has TLS
 		run -77 paxosctl get -s "https://$host:2379" --tls-cert first.client.pem \
 			--tls-key first.client.key tls/counter
@@ -279,11 +279,11 @@ capture_work()
 		launch "$name" $((++host)) --cluster "$(list_of a b c)" "$@"
 	done
 	wait_until 120 paxosctl health
-	echo secret-password | paxosctl user add -t 1m root
-	paxosctl user grant-role -t 1m root root
-	paxosctl auth enable -t 1m
+	echo secret-password | paxosctl user add --store-timeout 1m root
+	paxosctl user grant-role --store-timeout 1m root root
+	paxosctl auth enable --store-timeout 1m
 	export HOLDFAST_USER=root:secret-password
-	paxosctl put -t 1m secret-key secret-value
+	paxosctl put --store-timeout 1m secret-key secret-value
 	for url in ${HOLDFAST_STORE//,/ }; do
 		reads "$url" secret-key secret-value
 	done

@@ -85,7 +85,7 @@ has_begun_or_ended()
 
 	start --data d
 	old=$pid
-	paxosctl put -t 1m a 1
+	paxosctl put --store-timeout 1m a 1
 	kill -STOP "$old"
 	paxosd -l 127.0.0.1:0 --data d 2>log 3>&- 4>&- &
 	pid=$!
@@ -114,7 +114,7 @@ has_begun_or_ended()
 
 cluster_of()
 {
-	paxosctl health -t 1m -s "$1" | cut -f 4
+	paxosctl health --store-timeout 1m -s "$1" | cut -f 4
 }
 
 @test "paxosd: servers of two clusters are refused as one store, and health identifies them" {
@@ -122,10 +122,10 @@ cluster_of()
 
 	start --data d
 	first=$HOLDFAST_STORE
-	paxosctl put -t 1m color red
+	paxosctl put --store-timeout 1m color red
 	start --data e
 	second=$HOLDFAST_STORE
-	paxosctl put -t 1m color green
+	paxosctl put --store-timeout 1m color green
 	for verb in 'put color blue' 'get color' 'watch color' 'snapshot copy'; do
 		# shellcheck disable=SC2086 # split into words
 		run_tool paxosctl $verb -s "$first,$second"
@@ -166,7 +166,7 @@ cluster_of()
 	library=$(faketime -m now printenv LD_PRELOAD)
 	for offset in +2d -2d; do
 		FAKETIME=$offset LD_PRELOAD=$library start --data "d$offset"
-		paxosctl put -t 1m color red
+		paxosctl put --store-timeout 1m color red
 		finish
 	done
 }
@@ -192,7 +192,7 @@ print_root_token()
 start_with_clock()
 {
 	LD_PRELOAD=$(faketime -m now printenv LD_PRELOAD) FAKETIME=$1 start --data d
-	paxosctl health -t 1m
+	paxosctl health --store-timeout 1m
 }
 
 enable_auth()
@@ -229,7 +229,7 @@ enable_auth()
 
 @test "paxosd: health reports a healthy member to a user without permissions" {
 	start --data d
-	paxosctl put -t 1m color red
+	paxosctl put --store-timeout 1m color red
 	auth user/add '{"name":"ann","password":"p"}'
 	enable_auth
 	run_tool paxosctl get color

@@ -64,10 +64,10 @@ enable_auth()
 {
 	local name
 
-	as root paxosctl user add -t 1m root --no-password
+	as root paxosctl user add --store-timeout 1m root --no-password
 	as root paxosctl user grant-role root root
 	as root paxosctl user add jobs --no-password
-	as root paxosctl user add -t 1m ann <<<secret
+	as root paxosctl user add --store-timeout 1m ann <<<secret
 	for name in jobs:holdfast/ ann:ann/; do
 		as root paxosctl role add "${name%:*}"
 		as root paxosctl role grant-permission -p "${name%:*}" readwrite "${name#*:}"
@@ -149,7 +149,7 @@ logged()
 	local replay=(--from-rev 1 --count 1)
 
 	start_tls
-	HOLDFAST_USER=ann:unused as root paxosctl put -t 1m holdfast/a 1
+	HOLDFAST_USER=ann:unused as root paxosctl put --store-timeout 1m holdfast/a 1
 	HOLDFAST_USER=ann:unused as root paxosctl watch "${replay[@]}" holdfast/a
 	enable_auth
 	logged 'info audit: auth enable address=127.* identity=root .*done'
@@ -230,7 +230,7 @@ logged()
 	start_tls
 	head -c 1000000 /dev/urandom >value
 	for key in 1 2 3 4 5 6; do
-		as jobs paxosctl put --raw -t 1m "big/$key" <value
+		as jobs paxosctl put --raw --store-timeout 1m "big/$key" <value
 	done
 	as jobs paxosctl get --raw big/6 | cmp - value
 	base64 -w 0 value >encoded
@@ -342,7 +342,7 @@ start_nginx()
 	peer=127.0.0.1:$(free_port)
 	start_tls --key-file key --listen-peer "$peer" --metrics 127.0.0.1:0
 	metrics=$(sed -n 's/.* metrics: listening address=//p' log)
-	as jobs paxosctl put -t 1m k first
+	as jobs paxosctl put --store-timeout 1m k first
 	as jobs paxosctl watch --now --count 2 k >events 3>&- 4>&- &
 	wait_until 60 grep -q first events
 	for target in "$address" "$peer" "$metrics"; do
@@ -355,7 +355,7 @@ start_nginx()
 			printf '\x16\x03\x01\x02\x00\x01' >&"$fd" # the start of a handshake
 		done
 	done
-	as jobs paxosctl put -t 1m k second
+	as jobs paxosctl put --store-timeout 1m k second
 	wait_until 60 grep -q second events
 	curl -fsS -m 60 "http://$metrics/readyz"
 	logged 'warning audit: TLS connection failed address=127.* detail="the client '
@@ -367,7 +367,7 @@ start_nginx()
 	local name revoked_watch
 
 	start_tls
-	as root paxosctl put -t 1m k first
+	as root paxosctl put --store-timeout 1m k first
 	for name in root jobs; do
 		curl_as "$name" /v3/watch -N -o "$name.events" 3>&- 4>&- \
 			-d '{"create_request":{"key":"aw=="}}' &
@@ -403,7 +403,7 @@ start_nginx()
 		wait_until 60 grep -q created "$name.events"
 	done
 	touch -d '2 days' clock
-	as root paxosctl put -t 1m k second
+	as root paxosctl put --store-timeout 1m k second
 	wait_until 60 grep -q c2Vjb25k root.events
 	logged "audit: .* address=127.* identity=jobs .*has expired"
 	wait "$expired_watch" || true
@@ -422,7 +422,7 @@ start_nginx()
 	assert_status 77
 	assert_stderr_has revoked
 	paxosd -n b -l 127.0.0.1:0 --cluster "$(list_of_store)" "${tls[@]}" 2>b.log 3>&- 4>&- &
-	as root paxosctl member promote -t 1m b
+	as root paxosctl member promote --store-timeout 1m b
 	as root paxosctl member >members
 	[ "$(grep -c $'voter.*\thttps://127.0.0.1:' members)" = 2 ] || fail "$(cat members)"
 }
@@ -443,7 +443,7 @@ start_nginx()
 	printf '%s\n' 'join-cert = proxy.pem' 'join-key = proxy.key' >>paxosd.conf
 	"${check[@]}"
 	paxosd --config paxosd.conf 2>b.log 3>&- 4>&- &
-	as root paxosctl member promote -t 1m b
+	as root paxosctl member promote --store-timeout 1m b
 }
 
 @test "paxosd tls: a development cluster uses the certificate, and its members can reload" {

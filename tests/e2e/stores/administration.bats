@@ -18,7 +18,7 @@ teardown()
 # has_health STATUS WORD
 has_health()
 {
-	run_tool paxosctl health --timeout 60s
+	run_tool paxosctl health --store-timeout 60s
 	assert_status "$1"
 	[ "$(cut -f 1,2,4 <<<"$output")" = "$HOLDFAST_STORE"$'\t'"$2"$'\t-' ] || fail "$(show_run)"
 }
@@ -47,7 +47,7 @@ sets_failover_wait()
 
 @test "stores: health warns about an asynchronous standby, and reports a recovery" {
 	any_store_start postgres
-	paxosctl put --timeout 60s key value
+	paxosctl put --store-timeout 60s key value
 	has_health 0 ok
 	assert_stderr_is ''
 	sets_failover_wait
@@ -78,7 +78,7 @@ sets_failover_wait()
 # bats test_tags=ci
 @test "stores: health reports an unreachable database without its password" {
 	for scheme in postgres redis; do
-		run_tool paxosctl health -t 200ms -s "$scheme://app:s3cret@127.0.0.1:1/0"
+		run_tool paxosctl health --store-timeout 200ms -s "$scheme://app:s3cret@127.0.0.1:1/0"
 		assert_status 69
 		assert_output_has down
 		[[ $output$stderr != *s3cret* ]]
@@ -105,7 +105,7 @@ sets_failover_wait()
 @test "stores: only a cluster's errors mention etcdserver" {
 	for kind in local postgres; do
 		any_store_start "$kind"
-		run ! paxosctl put -t 60s --lease 1234 key value
+		run ! paxosctl put --store-timeout 60s --lease 1234 key value
 		[[ $output == *'lease not found'* && $output != *etcdserver* ]]
 	done
 }

@@ -36,7 +36,7 @@ hold_stopped()
 # entries FIELD: print this field of each entry of the lock.
 entries()
 {
-	paxosctl get -t 60s --json --prefix holdfast/lock/job | jq -r ".$1"
+	paxosctl get --store-timeout 60s --json --prefix holdfast/lock/job | jq -r ".$1"
 }
 
 are_all_asked()
@@ -47,7 +47,7 @@ are_all_asked()
 # start_break OPTION...: start $breaker, and wait until it has written its requests.
 start_break()
 {
-	dlock break -t 60s "$@" job 2>break.err 3>&- 4>&- &
+	dlock break --store-timeout 60s "$@" job 2>break.err 3>&- 4>&- &
 	breaker=$!
 	wait_until 60 are_all_asked
 }
@@ -59,12 +59,12 @@ replace_paxosd()
 	paxosctl restore backup restored
 	paxosd -d restored -l "${store_url#http://}" >paxosd.log 2>&1 3>&- 4>&- &
 	store_pid=$!
-	wait_until 60 paxosctl accept-loss -t 1s
+	wait_until 60 paxosctl accept-loss --store-timeout 1s
 }
 
 compact_all()
 {
-	paxosctl compact -t 60s "$(paxosctl put -t 60s other 1)"
+	paxosctl compact --store-timeout 60s "$(paxosctl put --store-timeout 60s other 1)"
 }
 
 @test "break: a restore is not taken for the end of the holder" {
@@ -98,7 +98,7 @@ compact_all()
 	kill -STOP "$breaker"
 	rm -r "$(grep -z '/data$' "/proc/$store_pid/cmdline" | tr -d '\0')"
 	restart_store
-	for i in 1 2 3 4 5; do paxosctl put -t 60s other "$i"; done
+	for i in 1 2 3 4 5; do paxosctl put --store-timeout 60s other "$i"; done
 	kill -CONT "$breaker"
 	assert_job_status "$breaker" 120
 	grep -q 'has just been restored' break.err
@@ -134,11 +134,11 @@ compact_all()
 	hold_stopped --shared
 	first=$holder
 	hold_stopped --shared --keep-running --ttl 10s
-	lease=$(paxosctl get -t 60s --json --prefix holdfast/lock/ |
+	lease=$(paxosctl get --store-timeout 60s --json --prefix holdfast/lock/ |
 		jq -rs 'max_by(.create_revision).lease')
-	paxosctl lease keep -t 60s "$lease" 3>&- 4>&- &
+	paxosctl lease keep --store-timeout 60s "$lease" 3>&- 4>&- &
 	keeper=$!
-	dlock break -t 60s job 2>break.err 3>&- 4>&- &
+	dlock break --store-timeout 60s job 2>break.err 3>&- 4>&- &
 	breaker=$!
 	has_begun() { entries version | grep -qx 2; }
 	wait_until 60 has_begun
@@ -155,8 +155,8 @@ compact_all()
 	token=$(dlock acquire --store-timeout 60s other)
 	dlock acquire --store-timeout 60s job
 	any_store_begin_recovery
-	dlock break -t 60s --if-token "$token" other
-	run -120 dlock break -t 60s job
+	dlock break --store-timeout 60s --if-token "$token" other
+	run -120 dlock break --store-timeout 60s job
 	assert_output_has 'is recovering'
 }
 
@@ -166,7 +166,7 @@ compact_all()
 	start_break --if-token "$(entries create_revision)"
 	kill -STOP "$breaker"
 	redis_cli primary flushall
-	paxosctl put -t 60s other 1
+	paxosctl put --store-timeout 60s other 1
 	kill -CONT "$breaker"
 	assert_job_status "$breaker" 120
 	grep -q 'has just been restored' break.err

@@ -32,11 +32,11 @@ start_with_users()
 {
 	start_store "$1"
 	export HOLDFAST_STORE=$store_url
-	paxosctl put -t 60s name "$2"
-	cluster=$(paxosctl health -t 60s | cut -f 4)
-	paxosctl user -t 60s add root --role root <<<admin
-	paxosctl user -t 60s add app --role root <<<secret
-	paxosctl auth -t 60s enable
+	paxosctl put --store-timeout 60s name "$2"
+	cluster=$(paxosctl health --store-timeout 60s | cut -f 4)
+	paxosctl user --store-timeout 60s add root --role root <<<admin
+	paxosctl user --store-timeout 60s add app --role root <<<secret
+	paxosctl auth --store-timeout 60s enable
 	unset HOLDFAST_STORE
 }
 
@@ -50,18 +50,18 @@ configure()
 	start_store paxosd
 	stranger=$store_url
 	start_store paxosd
-	paxosctl put -s "$store_url" -t 60s name ours
+	paxosctl put -s "$store_url" --store-timeout 60s name ours
 	add_front first "$store_url" --delay 0.6
 	add_front second "$store_url" --delay 0.6
-	assert_equal "$(paxosctl get -s "$stranger,$first,$second" -t 60s name)" ours
+	assert_equal "$(paxosctl get -s "$stranger,$first,$second" --store-timeout 60s name)" ours
 }
 
 @test "clusters: neither a refused connection nor a silent minority is waited for" {
 	start_store paxosd
-	paxosctl put -s "$store_url" -t 60s name ours
+	paxosctl put -s "$store_url" --store-timeout 60s name ours
 	add_front silent "$store_url" --delay 3600
 	urls=$silent,http://127.0.0.1:1,$store_url
-	assert_equal "$(timeout 100 paxosctl get -s "$urls" -t 1h name)" ours
+	assert_equal "$(timeout 100 paxosctl get -s "$urls" --store-timeout 1h name)" ours
 }
 
 @test "clusters: an etcd that shows its status only after a login is identified by the login" {
@@ -74,20 +74,20 @@ configure()
 	add_front slow "$store_url" --status-needs-login --login-delay 2
 	export HOLDFAST_USER=app:secret
 
-	assert_equal "$(paxosctl get -s "$stranger,$first,$second" -t 60s name)" ours
+	assert_equal "$(paxosctl get -s "$stranger,$first,$second" --store-timeout 60s name)" ours
 	run -69 dlock -s "$stranger,$slow" --store-timeout 60s job -- true
 	assert_output_has 'belongs to cluster'
 
 	configure "store = $first" "cluster = $cluster"
 	: >first.log
-	assert_equal "$(paxosctl get -t 60s name)" ours
+	assert_equal "$(paxosctl get --store-timeout 60s name)" ours
 	assert_equal "$(grep -ac authenticate first.log)" 1
-	paxosctl health -t 60s
-	HOLDFAST_USER=app:wrong run -77 paxosctl get -t 60s name
-	HOLDFAST_USER='' run -77 paxosctl get -t 60s name
+	paxosctl health --store-timeout 60s
+	HOLDFAST_USER=app:wrong run -77 paxosctl get --store-timeout 60s name
+	HOLDFAST_USER='' run -77 paxosctl get --store-timeout 60s name
 	assert_output_has HOLDFAST_USER
 	configure "store = $stranger" "cluster = $cluster"
-	run -69 paxosctl get -t 60s name
+	run -69 paxosctl get --store-timeout 60s name
 	assert_output_has 'is required'
 }
 
@@ -105,9 +105,9 @@ configure()
 	export HOLDFAST_STORE=$url HOLDFAST_TLS_CA=ca.pem HOLDFAST_TLS_CERT=client.pem \
 		HOLDFAST_TLS_KEY=client.key
 	wait_until 60 paxosctl health
-	paxosctl user -t 60s add root --role root <<<admin
-	paxosctl auth -t 60s enable
-	run -77 dcount get -t 60s n
+	paxosctl user --store-timeout 60s add root --role root <<<admin
+	paxosctl auth --store-timeout 60s enable
+	run -77 dcount get --store-timeout 60s n
 	assert_output_has 'CommonName of client'
 }
 
@@ -116,21 +116,21 @@ configure()
 	start_store etcd
 	add_front HOLDFAST_STORE "$store_url" --fill-at fill
 	export HOLDFAST_STORE
-	dcount next -t 60s invoice
+	dcount next --store-timeout 60s invoice
 	echo invoice >fill
-	assert_equal "$(dcount next -t 60s invoice)" 2
+	assert_equal "$(dcount next --store-timeout 60s invoice)" 2
 	[ ! -e fill ]
 
-	run -69 dcount next -t 60s invoice
+	run -69 dcount next --store-timeout 60s invoice
 	assert_output_has 'etcdctl compact'
 	assert_output_has 'etcdctl defrag'
-	assert_equal "$(dcount get -t 60s invoice)" 2
-	run -1 paxosctl put -t 60s color red
+	assert_equal "$(dcount get --store-timeout 60s invoice)" 2
+	run -1 paxosctl put --store-timeout 60s color red
 
-	paxosctl alarm -t 60s disarm || :
+	paxosctl alarm --store-timeout 60s disarm || :
 	echo color >fill
-	run -120 paxosctl put -t 60s color blue
-	assert_equal "$(paxosctl get -t 60s color)" blue
+	run -120 paxosctl put --store-timeout 60s color blue
+	assert_equal "$(paxosctl get --store-timeout 60s color)" blue
 }
 
 @test "clusters: the user of a configuration file goes only to the servers of its store" {
@@ -139,12 +139,12 @@ configure()
 	add_front other "$store_url"
 
 	configure "store = http://127.0.0.1:1,${own#http://}?namespace=a" 'user = app:secret'
-	assert_equal "$(paxosctl get -s "$own/" -t 60s name)" ours
+	assert_equal "$(paxosctl get -s "$own/" --store-timeout 60s name)" ours
 	for urls in "$other" "$other,$own"; do
-		run -77 paxosctl get -s "$urls" -t 60s name
+		run -77 paxosctl get -s "$urls" --store-timeout 60s name
 	done
 	run ! grep authenticate other.log
 
 	configure 'user = app:secret'
-	assert_equal "$(paxosctl get -s "$other" -t 60s name)" ours
+	assert_equal "$(paxosctl get -s "$other" --store-timeout 60s name)" ours
 }

@@ -47,12 +47,12 @@ on()
 
 contents()
 {
-	paxosctl get -s "$1" -t 1m --prefix ''
+	paxosctl get -s "$1" --store-timeout 1m --prefix ''
 }
 
 lease_of()
 {
-	paxosctl get -s "$1" -t 1m --json "$2" | jq -r .lease
+	paxosctl get -s "$1" --store-timeout 1m --json "$2" | jq -r .lease
 }
 
 next_token()
@@ -68,7 +68,7 @@ pad()
 	for first in 100 200 300 400 500 600; do
 		# shellcheck disable=SC2046 # one argument per number
 		printf "put holdfast/once-pad/%0600d $2\\n" $(seq "$first" $((first + 99))) |
-			paxosctl txn -s "$1" -t 1m >/dev/null
+			paxosctl txn -s "$1" --store-timeout 1m >/dev/null
 	done
 }
 
@@ -80,7 +80,7 @@ begin_copy()
 	pad "$2" old
 	rm -f rows
 	mkfifo rows
-	paxosctl copy -t 1m --overwrite "$1" "$2" >rows 2>errors 3>&- 4>&- &
+	paxosctl copy --store-timeout 1m --overwrite "$1" "$2" >rows 2>errors 3>&- 4>&- &
 	copier=$!
 	exec {rows}<rows
 	assert_equal "$(head -n 260 <&"$rows" | grep -c ^replaced)" 260
@@ -119,17 +119,17 @@ finish_copy()
 		[ "$status" = 137 ]
 		lease=$(lease_of "$to" holdfast/once-out/job)
 		[ "$lease" -gt 0 ]
-		run -1 paxosctl get -s "$to" -t 1m holdfast/once/job
+		run -1 paxosctl get -s "$to" --store-timeout 1m holdfast/once/job
 		token=$(next_token "$to")
 		[ "$token" -gt "$last" ]
 		[ "${#token}" -le 14 ] # the most digits that a Lua client of paxosd can write
-		paxosctl copy -t 1m --overwrite "$from" "$to" >/dev/null
+		paxosctl copy --store-timeout 1m --overwrite "$from" "$to" >/dev/null
 		# The ID of dcount's shared lease means nothing in another store, and stays behind.
 		cmp <(contents "$from" | sed '\|^holdfast/count-lease/|d') <(contents "$to")
 		assert_compare "$(next_token "$to")" -gt "$token"
 		assert_equal "$(lease_of "$to" holdfast/once/job)" "$lease"
 		number=$((number + 1))
-		assert_equal "$(dcount next -s "$to" -t 1m invoice)" "$number"
+		assert_equal "$(dcount next -s "$to" --store-timeout 1m invoice)" "$number"
 		from=$to
 	done
 	export HOLDFAST_STORE=$b
@@ -146,9 +146,9 @@ finish_copy()
 	local lease left
 
 	start_server paxosd
-	lease=$(paxosctl lease -s "$store_url" -t 1m grant 1h | cut -f 1)
-	paxosctl put -s "$store_url" -t 1m --lease "$lease" first 1
-	paxosctl put -s "$store_url" -t 1m --lease "$lease" second 2
+	lease=$(paxosctl lease -s "$store_url" --store-timeout 1m grant 1h | cut -f 1)
+	paxosctl put -s "$store_url" --store-timeout 1m --lease "$lease" first 1
+	paxosctl put -s "$store_url" --store-timeout 1m --lease "$lease" second 2
 	has_aged() {
 		left=$(curl -sS "$store_url/v3/lease/timetolive" -d "{\"ID\":\"$lease\"}" |
 			jq -r .TTL)
@@ -261,7 +261,7 @@ finish_copy()
 # bats test_tags=ci
 @test "copy: a source in a recovery period is refused" {
 	redis_start
-	paxosctl failover-wait -s "$STORE" -t 1m 1h
+	paxosctl failover-wait -s "$STORE" --store-timeout 1m 1h
 	redis_cli primary replicaof 127.0.0.1 "$(free_port)"
 	redis_cli primary replicaof no one
 	run -69 paxosctl copy "$STORE" "$b"
@@ -274,11 +274,11 @@ finish_copy()
 @test "copy: the lock-out of the manual stops the clients of PostgreSQL, but not the copy" {
 	postgres_start
 	postgres_add_pgbouncer
-	dcount next -s "$PGBOUNCER_STORE" -t 1m invoice
+	dcount next -s "$PGBOUNCER_STORE" --store-timeout 1m invoice
 	postgres_psql "$STORE" -c \
 		'REVOKE EXECUTE ON FUNCTION holdfast.request_v1 FROM PUBLIC, app'
-	run -77 dcount next -s "$STORE" -t 1m invoice
-	run -77 dcount next -s "$PGBOUNCER_STORE" -t 1m invoice
+	run -77 dcount next -s "$STORE" --store-timeout 1m invoice
+	run -77 dcount next -s "$PGBOUNCER_STORE" --store-timeout 1m invoice
 	postgres_psql "$PGBOUNCER_STORE" -c 'CREATE TABLE orders (id integer)'
 	paxosctl copy "${STORE/app@/postgres@}" "$b"
 	assert_equal "$(dcount next -s "$b" invoice)" 2
@@ -287,16 +287,16 @@ finish_copy()
 @test "copy: the lock-outs of the manual stop the clients of Redis" {
 	redis_start
 	redis_cli primary acl setuser holdfast on '>secret' '~{holdfast}:*' +@all
-	dcount next -s "${STORE/\/\////holdfast:secret@}" -t 1m invoice
+	dcount next -s "${STORE/\/\////holdfast:secret@}" --store-timeout 1m invoice
 	redis_cli primary acl setuser holdfast resetkeys
-	run -77 dcount next -s "${STORE/\/\////holdfast:secret@}" -t 1m invoice
+	run -77 dcount next -s "${STORE/\/\////holdfast:secret@}" --store-timeout 1m invoice
 	paxosctl copy "$STORE" "$b"
 	redis_cli primary copy '{holdfast}:head' '{holdfast}:retired'
 	redis_cli primary set '{holdfast}:head' retired
-	run -69 dcount next -s "$STORE" -t 1s invoice
-	run -69 dcount next -s "$STORE?accept_data_loss=yes" -t 1s invoice
+	run -69 dcount next -s "$STORE" --store-timeout 1s invoice
+	run -69 dcount next -s "$STORE?accept_data_loss=yes" --store-timeout 1s invoice
 	redis_cli primary rename '{holdfast}:retired' '{holdfast}:head'
-	assert_equal "$(dcount next -s "$STORE" -t 1m invoice)" 2
+	assert_equal "$(dcount next -s "$STORE" --store-timeout 1m invoice)" 2
 }
 
 # bats test_tags=ci
@@ -332,13 +332,13 @@ finish_copy()
 		grep -q 'the source was changed' errors
 	done
 	begin_copy "$a" "$b"
-	paxosctl put -s "$b" -t 1m "$unwritten" theirs
+	paxosctl put -s "$b" --store-timeout 1m "$unwritten" theirs
 	finish_copy
-	[ "$status $(paxosctl get -s "$b" -t 1m "$unwritten")" = '75 theirs' ]
+	[ "$status $(paxosctl get -s "$b" --store-timeout 1m "$unwritten")" = '75 theirs' ]
 	grep -q 'the destination was changed' errors
-	paxosctl put -s "$a" -t 1m color red
+	paxosctl put -s "$a" --store-timeout 1m color red
 	begin_copy "$a" "$b"
-	paxosctl del -s "$b" -t 1m color
+	paxosctl del -s "$b" --store-timeout 1m color
 	finish_copy
 	[ "$status" = 75 ]
 	grep -q 'the stores differ' errors
@@ -347,7 +347,7 @@ finish_copy()
 @test "copy: a namespace is copied alone, while another is in use" {
 	pad "$a?namespace=one" new
 	begin_copy "$a?namespace=one" "$b?namespace=two"
-	paxosctl put -s "$a?namespace=other" -t 1m color green
+	paxosctl put -s "$a?namespace=other" --store-timeout 1m color green
 	finish_copy
 	[ "$status" = 0 ]
 	assert_equal "$(contents "$a?namespace=one")" "$(contents "$b?namespace=two")"
@@ -360,12 +360,12 @@ finish_copy()
 	start_server paxosd
 	a=$store_url
 	pad "$a" new
-	lease=$(paxosctl lease -s "$a" -t 1m grant 3s | cut -f 1)
+	lease=$(paxosctl lease -s "$a" --store-timeout 1m grant 3s | cut -f 1)
 	# On a slow host, the lease may be over before the copy starts.
-	paxosctl put -s "$a" -t 1m --lease "$lease" early 1 || :
-	paxosctl put -s "$a" -t 1m --lease "$lease" "$unwritten-late" 2 || :
+	paxosctl put -s "$a" --store-timeout 1m --lease "$lease" early 1 || :
+	paxosctl put -s "$a" --store-timeout 1m --lease "$lease" "$unwritten-late" 2 || :
 	begin_copy "$a" "$b"
-	is_gone() { ! paxosctl get -s "$a" -t 1m early && ! paxosctl get -s "$b" -t 1m early; }
+	is_gone() { ! paxosctl get -s "$a" --store-timeout 1m early && ! paxosctl get -s "$b" --store-timeout 1m early; }
 	wait_until 60 is_gone
 	finish_copy
 	[ "$status" = 0 ]
@@ -375,7 +375,7 @@ finish_copy()
 	postgres_start fsync=off
 	# Each transaction of fill_store has its own lease, and a request removes 50 leases.
 	"$HOLDFAST_BUILD/tests/lib/fill_store" "$STORE" 6000
-	paxosctl put -s "$STORE" -t 1m permanent 1
+	paxosctl put -s "$STORE" --store-timeout 1m permanent 1
 	postgres_sql "UPDATE holdfast.leases SET deadline = now();
 		UPDATE holdfast.head SET next_expiry = '-infinity'"
 	run -0 paxosctl copy "$STORE" "$a"
@@ -438,14 +438,14 @@ finish_copy()
 		9>ready 2>log 3>&- 4>&- &
 	read -r _ <ready
 	url=https://$url
-	on "$source" paxosctl put -t 1m a 1
-	on "$source" paxosctl user add -t 1m root --role root <<<first-secret
-	on "$source" paxosctl auth enable -t 1m
-	on "$url" paxosctl user add -t 1m --tls-ca ca.pem root --role root <<<second-secret
-	on "$url" paxosctl role add -t 1m --tls-ca ca.pem all
-	on "$url" paxosctl role grant-permission -t 1m --tls-ca ca.pem --all all readwrite
-	on "$url" paxosctl user add -t 1m --tls-ca ca.pem jobs --role all <<<third-secret
-	on "$url" paxosctl auth enable -t 1m --tls-ca ca.pem
+	on "$source" paxosctl put --store-timeout 1m a 1
+	on "$source" paxosctl user add --store-timeout 1m root --role root <<<first-secret
+	on "$source" paxosctl auth enable --store-timeout 1m
+	on "$url" paxosctl user add --store-timeout 1m --tls-ca ca.pem root --role root <<<second-secret
+	on "$url" paxosctl role add --store-timeout 1m --tls-ca ca.pem all
+	on "$url" paxosctl role grant-permission --store-timeout 1m --tls-ca ca.pem --all all readwrite
+	on "$url" paxosctl user add --store-timeout 1m --tls-ca ca.pem jobs --role all <<<third-secret
+	on "$url" paxosctl auth enable --store-timeout 1m --tls-ca ca.pem
 	export HOLDFAST_USER=root:first-secret
 	run -77 paxosctl copy --to-tls-ca ca.pem "$source" "$url"
 	[[ $output == *destination:* && $output != *secret* ]]
@@ -456,7 +456,7 @@ finish_copy()
 	run -0 paxosctl copy --to-tls-ca ca.pem --to-credentials login "$source" "$url"
 	assert_output_is $'done\t1\t0\t0\t0'
 	for url in postgres://u:secret@127.0.0.1:1/d redis://u:secret@127.0.0.1:1 x://u:secret@h; do
-		run ! paxosctl copy -t 1s "$a" "$url"
+		run ! paxosctl copy --store-timeout 1s "$a" "$url"
 		[[ $output == *destination:* && $output != *secret* ]]
 	done
 }
@@ -478,7 +478,7 @@ copy_with()
 
 # bats test_tags=ci
 @test "copy: each credential and TLS option is checked, applies to its side, and accepts a pipe" {
-	local admin=(-t 1m --tls-ca ca.pem --tls-cert client.pem --tls-key client.key)
+	local admin=(--store-timeout 1m --tls-ca ca.pem --tls-cert client.pem --tls-key client.key)
 	local -A names=([from]=source [to]=destination)
 
 	make_ca ca
@@ -531,7 +531,7 @@ copy_with()
 	assert_no_output -1 contents "$store_url"
 	run -0 paxosctl copy --allow-lower-tokens "$a" "$store_url"
 	assert_output_has 'fencing tokens go back'
-	for _ in 1 2 3 4; do paxosctl put -s "$store_url" -t 1m other 1; done
+	for _ in 1 2 3 4; do paxosctl put -s "$store_url" --store-timeout 1m other 1; done
 	run -0 paxosctl copy "$a" "$store_url"
 	assert_output_is $'done\t0\t4\t0\t0'
 	paxosctl copy "$store_url" "$b"

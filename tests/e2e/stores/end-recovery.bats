@@ -25,7 +25,7 @@ use()
 	kind=$1
 	"${kind}_start"
 	export HOLDFAST_STORE=$STORE
-	run -0 paxosctl failover-wait -t 60s 1h
+	run -0 paxosctl failover-wait --store-timeout 60s 1h
 	assert_output_has 'all locks and once jobs in all namespaces now wait for 3600 s'
 }
 
@@ -100,26 +100,26 @@ keeps_only_known_locks()
 
 	token=$(dlock acquire --store-timeout 60s -T 30m known)
 	"add_stale_replica_$kind"
-	dlock renew -t 60s known "$token"
+	dlock renew --store-timeout 60s known "$token"
 	dlock acquire --store-timeout 60s -T 30m forgotten
 	"fail_over_$kind"
 	"set_deadlines_$kind" 600
 	assert_recovering
 
-	run -0 paxosctl failover-wait -t 1s 30m
+	run -0 paxosctl failover-wait --store-timeout 1s 30m
 	assert_output_has 'the current recovery period continues'
-	run -0 paxosctl end-recovery -t 60s 2h
+	run -0 paxosctl end-recovery --store-timeout 60s 2h
 	assert_output_has 'nothing was changed'
 	assert_recovering
 
-	run -0 paxosctl end-recovery -t 60s 1s
+	run -0 paxosctl end-recovery --store-timeout 60s 1s
 	assert_output_has 'whose TTL exceeds 1 s, it can now be granted twice'
 	assert_output_has 'as the holder' # a forgotten holder can still be listed as a waiter
 	"have_new_ttl_$kind"
 	dlock --store-timeout 60s -T 60s -w 60s forgotten -- true
 	run -75 dlock --store-timeout 60s -n known -- true
-	dlock check -t 60s known "$token"
-	assert_equal "$(paxosctl failover-wait -t 60s)" 1800
+	dlock check --store-timeout 60s known "$token"
+	assert_equal "$(paxosctl failover-wait --store-timeout 60s)" 1800
 }
 
 revives_no_lock()
@@ -128,32 +128,32 @@ revives_no_lock()
 
 	token=$(dlock acquire --store-timeout 60s -T 30m job)
 	"add_stale_replica_$kind"
-	dlock release -t 60s job "$token"
+	dlock release --store-timeout 60s job "$token"
 	dlock acquire --store-timeout 60s -T 30m job
 	"fail_over_$kind"
 	"set_deadlines_$kind" -1
 
-	run -1 paxosctl end-recovery -t 60s 1s
+	run -1 paxosctl end-recovery --store-timeout 60s 1s
 	assert_output_has 'a lock with a TTL of 1800 s is past its last known deadline'
 	assert_recovering
-	paxosctl end-recovery -t 60s 30m
-	run -69 dlock check -t 60s job "$token"
+	paxosctl end-recovery --store-timeout 60s 30m
+	run -69 dlock check --store-timeout 60s job "$token"
 
-	dlock release -t 60s job "$token"
-	paxosctl end-recovery -t 60s 1s
+	dlock release --store-timeout 60s job "$token"
+	paxosctl end-recovery --store-timeout 60s 1s
 	dlock --store-timeout 60s -T 60s -w 60s job -- true
 }
 
 # revoke_lease_of PREFIX: revoke the lease of the newest key with this prefix.
 revoke_lease_of()
 {
-	paxosctl lease revoke -t 60s "$(paxosctl get -t 60s --prefix --json "$1" |
+	paxosctl lease revoke --store-timeout 60s "$(paxosctl get --store-timeout 60s --prefix --json "$1" |
 		jq -rs 'max_by(.create_revision).lease')"
 }
 
 has_waiter()
 {
-	dlock list -t 60s | grep -q waits
+	dlock list --store-timeout 60s | grep -q waits
 }
 
 frees_other_leases()
@@ -166,19 +166,19 @@ frees_other_leases()
 	dlock --store-timeout 60s -T 30m lock -- true 3>&- &
 	waiter=$!
 	wait_until 60 has_waiter
-	wait_until 60 paxosctl get -t 60s holdfast/once-run/job
+	wait_until 60 paxosctl get --store-timeout 60s holdfast/once-run/job
 	"add_stale_replica_$kind"
 	kill -KILL "$job" "$waiter"
 	"fail_over_$kind"
 	"set_deadlines_$kind" -1
 
-	run -1 paxosctl end-recovery -t 60s 10m
+	run -1 paxosctl end-recovery --store-timeout 60s 10m
 	assert_output_has "'paxosctl lease revoke'"
 	revoke_lease_of holdfast/once-run/job
-	run -1 paxosctl end-recovery -t 60s 10m
+	run -1 paxosctl end-recovery --store-timeout 60s 10m
 	revoke_lease_of holdfast/lock/lock
-	paxosctl end-recovery -t 60s 10m
-	run once status -t 60s job
+	paxosctl end-recovery --store-timeout 60s 10m
+	run once status --store-timeout 60s job
 	assert_output_has crashed
 }
 
@@ -222,7 +222,7 @@ frees_other_leases()
 
 	use postgres
 	add_stale_replica_postgres
-	seen=$(paxosctl put -t 60s key value)
+	seen=$(paxosctl put --store-timeout 60s key value)
 	fail_over_postgres
 	STORE=$HOLDFAST_STORE SEEN=$seen postgres_expect 'error 7' end-recovery 1 "$seen"
 	assert_recovering
@@ -234,7 +234,7 @@ frees_other_leases()
 
 	use redis
 	redis_restart primary 'slowlog-log-slower-than 0'
-	paxosctl end-recovery -t 60s 1s
+	paxosctl end-recovery --store-timeout 60s 1s
 	mapfile -t request < <(redis_cli primary --json slowlog get 128 |
 		jq -r 'map(.[3] | select(index("end-recovery")))[0][]')
 	redis_restart primary
@@ -246,7 +246,7 @@ frees_other_leases()
 
 @test "end-recovery: creates no store" {
 	postgres_start
-	run -0 paxosctl end-recovery -s "$STORE" -t 60s 1s
+	run -0 paxosctl end-recovery -s "$STORE" --store-timeout 60s 1s
 	assert_output_has 'not in a recovery period'
 	postgres_is_true "to_regnamespace('holdfast') IS NULL"
 }

@@ -20,7 +20,7 @@ teardown()
 # Run the command at the end of the last hint.
 run_hinted_command()
 {
-	run -0 sh -c "${output##*run: } -t 60s"
+	run -0 sh -c "${output##*run: } --store-timeout 60s"
 }
 
 @test "store hints: a longer failover wait is offered with its cost, and can be ended" {
@@ -34,7 +34,7 @@ run_hinted_command()
 	redis_restart primary
 	run -69 dlock --store-timeout 60s -n job -- true
 	assert_output_has "'paxosctl end-recovery' shortens this period"
-	paxosctl end-recovery -t 60s 1s
+	paxosctl end-recovery --store-timeout 60s 1s
 	dlock --store-timeout 60s --ttl 1h -w 60s job -- true
 }
 
@@ -47,17 +47,17 @@ allows_no_long_lock()
 	assert_output_has 'can forget or evict its data allows at most 60s'
 	[[ $output != *failover-wait* ]]
 
-	run -0 paxosctl failover-wait -t 60s 1h
+	run -0 paxosctl failover-wait --store-timeout 60s 1h
 	assert_output_has 'the TTL of a lock still cannot exceed 60 s'
-	paxosctl end-recovery -t 60s 1s
+	paxosctl end-recovery --store-timeout 60s 1s
 	dlock --store-timeout 60s -w 60s --ttl 60s job -- true
 	run -64 dlock --store-timeout 60s --ttl 61s job -- touch ran
 	run -64 dlock --store-timeout 60s --ttl 40s --delay 30s job -- touch ran
 	run -64 dlock acquire --store-timeout 60s --ttl 61s job
 	run -64 once --store-timeout 60s --lost-after 61s job -- touch ran
 	[ ! -e ran ]
-	paxosctl put -t 60s --ttl 1h key value
-	paxosctl lease grant -t 60s 1h
+	paxosctl put --store-timeout 60s --ttl 1h key value
+	paxosctl lease grant --store-timeout 60s 1h
 }
 
 # bats test_tags=ci
@@ -72,14 +72,14 @@ allows_no_long_lock()
 
 @test "store hints: no setting is suggested that would make a full cache refuse writes" {
 	redis_start 'maxmemory 100mb' 'maxmemory-policy allkeys-lru'
-	run -69 dcount next -s "$STORE" -t 60s invoice
+	run -69 dcount next -s "$STORE" --store-timeout 60s invoice
 	assert_output_has 'hint: use a server that is not a cache'
 	assert_output_has 'only if jobs and numbers may repeat, add ?accept_data_loss=yes'
 	[[ $output != *'CONFIG SET'* ]]
 
 	redis_add_server durable
-	dcount next -s "$(redis_url durable)" -t 60s invoice
-	dcount next -s "$STORE?accept_data_loss=yes" -t 60s invoice
+	dcount next -s "$(redis_url durable)" --store-timeout 60s invoice
+	dcount next -s "$STORE?accept_data_loss=yes" --store-timeout 60s invoice
 }
 
 @test "store hints: after an outage, --keep-running is offered only where it is allowed" {

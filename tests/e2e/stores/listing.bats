@@ -43,17 +43,17 @@ check_listings()
 	compile_preload old_clock
 	touch old
 	OLD_CLOCK=$PWD/old LD_PRELOAD=$PWD/old_clock.so once the-last-key -- true
-	lists $((count + 2)) once list -t 1m
-	lists 1 once gc -t 1m --older 59m
+	lists $((count + 2)) once list --store-timeout 1m
+	lists 1 once gc --store-timeout 1m --older 59m
 
 	fill "$count" holdfast/count/ '' 1
-	lists "$count" dcount list -t 1m
-	lists "$count" paxosctl get -t 1m --prefix holdfast/count/
-	lists "$count" paxosctl get -t 1m --prefix --keys-only holdfast/count/
-	lists "$count" paxosctl watch -t 1m --prefix --now --count "$count" holdfast/count/
+	lists "$count" dcount list --store-timeout 1m
+	lists "$count" paxosctl get --store-timeout 1m --prefix holdfast/count/
+	lists "$count" paxosctl get --store-timeout 1m --prefix --keys-only holdfast/count/
+	lists "$count" paxosctl watch --store-timeout 1m --prefix --now --count "$count" holdfast/count/
 
 	fill "$count" holdfast/lock/ $'\t0000000000000001' $'0\t0\t1\thost\t1\t1\tcommand'
-	lists "$count" dlock list -t 1m
+	lists "$count" dlock list --store-timeout 1m
 
 	if [ "$1" != local ]; then # tpc-coord refuses a local store
 		fill "$count" holdfast/tpc/decided/tpc.0000000000000001.1.1.1.0. '' commit
@@ -87,6 +87,6 @@ check_listings()
 	any_store_start redis
 	fill 100 k/a '' small
 	fill 6000 k/b '' "$(printf %08000d 0)"
-	lists 6100 paxosctl get -t 1m --prefix k/
+	lists 6100 paxosctl get --store-timeout 1m --prefix k/
 	[ ! -s failures ] || fail "$(cat failures)"
 }

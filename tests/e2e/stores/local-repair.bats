@@ -30,7 +30,7 @@ set_aside_count()
 
 	damage
 	for i in 1 2 3 4; do
-		dcount incr -t 60s --new-store n >"out$i" &
+		dcount incr --store-timeout 60s --new-store n >"out$i" &
 		pids+=($!)
 	done
 	for i in "${pids[@]}"; do

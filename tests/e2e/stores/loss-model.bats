@@ -39,7 +39,7 @@ postgres_take_over()
 	mv "$POSTGRES_DIR/$standby.pid" "$POSTGRES_DIR/primary.pid"
 	mv "$POSTGRES_DIR/$standby.port" "$POSTGRES_DIR/primary.port"
 	HOLDFAST_STORE=$(postgres_url primary)
-	dcount get -t 60s invoice
+	dcount get --store-timeout 60s invoice
 	postgres_sql "UPDATE holdfast.head SET recovery_end = '-infinity'"
 }
 
@@ -78,13 +78,13 @@ redis_lose()
 	rm -r "$redis_dir/primary"
 	mv "$redis_dir/replica" "$redis_dir/primary"
 	HOLDFAST_STORE=$(redis_url primary)
-	dcount get -t 60s invoice
+	dcount get --store-timeout 60s invoice
 	redis_cli primary hset '{holdfast}:head' recovery_end_ms 0
 }
 
 paxosd_copy()
 {
-	paxosctl snapshot -t 60s "backup$((++backups))"
+	paxosctl snapshot --store-timeout 60s "backup$((++backups))"
 }
 
 paxosd_lose()

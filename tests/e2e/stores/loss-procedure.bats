@@ -67,9 +67,9 @@ printed_commands()
 
 back_up()
 {
-	dcount next -t 60s invoice
+	dcount next --store-timeout 60s invoice
 	case $any_store_kind in
-	paxosd) paxosctl snapshot -t 60s backup ;;
+	paxosd) paxosctl snapshot --store-timeout 60s backup ;;
 	postgres) "$POSTGRES_BIN/pg_dump" -d "$STORE" -n holdfast >backup ;;
 	esac
 }
@@ -87,7 +87,7 @@ restore()
 	postgres) postgres_reset && postgres_psql "$STORE" -f backup ;;
 	redis) redis_cli primary flushdb ;;
 	esac
-	run -69 dcount next -t 60s invoice
+	run -69 dcount next --store-timeout 60s invoice
 	case $any_store_kind in
 	postgres) postgres_sql "UPDATE holdfast.head SET recovery_end = '-infinity'" ;;
 	redis) redis_cli primary hset '{holdfast}:head' recovery_end_ms 0 ;;
@@ -97,7 +97,7 @@ restore()
 # Do all kinds of work. The transaction "torn" loses its host after it has committed its debit.
 work()
 {
-	dcount set -t 60s invoice 5000
+	dcount set --store-timeout 60s invoice 5000
 	paxosctl decide --store-timeout 60s color blue
 	once mail-17 -- ./send-mail
 	once each pay -- ./pay <already-paid
@@ -151,7 +151,7 @@ check_procedure()
 	run -122 tpc-coord run --log new --id logged logged
 	tpc-coord run --log new --store "$HOLDFAST_STORE" --id stored stored
 	tpc-coord recover --log new
-	assert_equal "$(dcount next -t 60s invoice)" 5001
+	assert_equal "$(dcount next --store-timeout 60s invoice)" 5001
 	assert_equal "$(paxosctl decide --store-timeout 60s color red)" blue
 	assert_equal "$(sort ledger | xargs)" \
 		'mail-17 pay/ann pay/bob pay/eve rel-1/charge rel-1/mail rel-1/ship'

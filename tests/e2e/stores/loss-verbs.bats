@@ -55,7 +55,7 @@ goes-on all      paxosctl txn <<<'put color blue'
 goes-on all      paxosctl del color
 goes-on all      paxosctl elect leader me -- true
 goes-on all      paxosctl lease grant 1h
-goes-on all      paxosctl compact "$(paxosctl put -t 60s color red)"
+goes-on all      paxosctl compact "$(paxosctl put --store-timeout 60s color red)"
 goes-on database paxosctl failover-wait 2m
 goes-on database paxosctl end-recovery 1m
 goes-on paxosd   paxosctl alarm disarm
@@ -108,7 +108,7 @@ prepare()
 
 	once --store-timeout 60s finished -- true
 	run -1 once --store-timeout 60s failed -- once step only -- false
-	dcount next -t 60s --id order invoice
+	dcount next --store-timeout 60s --id order invoice
 	run -1 dlock --store-timeout 60s --slots 1 --stop-on-failure halted -- false
 	paxosctl decide --store-timeout 60s decided first
 
@@ -175,12 +175,12 @@ follows_rule()
 # bats test_tags=slow,ci
 @test "loss: each verb stops or goes on after a restore of paxosd" {
 	prepare paxosd
-	paxosctl snapshot -t 60s backup
+	paxosctl snapshot --store-timeout 60s backup
 	stop_store "$store_pid"
 	paxosctl restore backup restored
 	paxosd -d restored -l "${store_url#http://}" >paxosd.log 2>&1 3>&- 4>&- &
 	store_pid=$!
-	wait_until 60 dcount get -t 1s invoice
+	wait_until 60 dcount get --store-timeout 1s invoice
 	follows_rule paxosd
 }
 
@@ -190,7 +190,7 @@ follows_rule()
 	"$POSTGRES_BIN/pg_dump" -d "$STORE" -n holdfast >dump
 	postgres_reset
 	postgres_psql "$STORE" -f dump
-	dcount get -t 60s invoice
+	dcount get --store-timeout 60s invoice
 	postgres_sql "UPDATE holdfast.head SET recovery_end = '-infinity'"
 	follows_rule database
 }

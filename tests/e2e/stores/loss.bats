@@ -19,7 +19,7 @@ teardown()
 # is_unwell HEALTH MESSAGE
 is_unwell()
 {
-	run_tool paxosctl health -t 60s
+	run_tool paxosctl health --store-timeout 60s
 	assert_status 1
 	assert_stderr_has "$2"
 	assert_equal "$(cut -f 2 <<<"$output")" "$1"
@@ -32,9 +32,9 @@ stops_until_accepted()
 
 	dlock --store-timeout 60s -T 60s lock -- true
 	any_store_crash
-	before=$(dcount get -t 60s invoice)
-	run -69 dcount next -t 60s invoice
-	assert_equal "$(dcount get -t 60s invoice)" "$before"
+	before=$(dcount get --store-timeout 60s invoice)
+	run -69 dcount next --store-timeout 60s invoice
+	assert_equal "$(dcount get --store-timeout 60s invoice)" "$before"
 	run -69 once --store-timeout 60s --wait 1h job -- touch ran
 	run -69 once each -j 2 --store-timeout 60s --on-crash ask:false b -- touch <<<$'ran\nran2'
 	[ ! -e ran ]
@@ -43,24 +43,24 @@ stops_until_accepted()
 	run -69 paxosctl copy "$STORE" local:copy
 	is_unwell lost "$1"
 
-	dcount set -t 60s invoice 500
+	dcount set --store-timeout 60s invoice 500
 	run -64 paxosctl accept-loss -s "$STORE?namespace=staging"
-	run -69 dcount next -s "$STORE?namespace=staging" -t 60s invoice
-	HOLDFAST_STORE=local:other sh -c "${output##*run: } -t 60s"
-	assert_equal "$(dcount next -t 60s invoice)" 501
+	run -69 dcount next -s "$STORE?namespace=staging" --store-timeout 60s invoice
+	HOLDFAST_STORE=local:other sh -c "${output##*run: } --store-timeout 60s"
+	assert_equal "$(dcount next --store-timeout 60s invoice)" 501
 	once --store-timeout 60s job -- touch ran
-	paxosctl health -t 60s
+	paxosctl health --store-timeout 60s
 }
 
 # bats test_tags=ci
 @test "loss: after FLUSHDB, sequences and new runs wait for an operator" {
 	any_store_start redis
 	redis_cli primary -n 1 set cached page
-	dcount next -t 60s invoice
+	dcount next --store-timeout 60s invoice
 	redis_cli primary -n 1 flushdb
-	assert_equal "$(dcount next -t 60s invoice)" 2
+	assert_equal "$(dcount next --store-timeout 60s invoice)" 2
 	redis_cli primary flushdb
-	dcount get -t 60s invoice
+	dcount get --store-timeout 60s invoice
 	redis_cli primary hset '{holdfast}:head' recovery_end_ms 0
 	stops_until_accepted 'FLUSHDB'
 }
@@ -70,7 +70,7 @@ stops_until_accepted()
 	any_store_start postgres
 	once --store-timeout 60s early -- echo result
 	"$POSTGRES_BIN/pg_dump" -d "$STORE" -n holdfast >dump
-	dcount next -t 60s invoice
+	dcount next --store-timeout 60s invoice
 	postgres_reset
 	postgres_psql "$STORE" -f dump
 	assert_equal "$(once --store-timeout 60s early -- echo result)" result
@@ -81,11 +81,11 @@ stops_until_accepted()
 # notices_restore: check that the store has stopped, and accept the loss.
 notices_restore()
 {
-	run -69 dcount next -t 60s invoice
+	run -69 dcount next --store-timeout 60s invoice
 	is_unwell lost restored
 	postgres_is_true 'recovery_end > started_at FROM holdfast.head'
-	paxosctl accept-loss -t 60s
-	dcount next -t 60s other
+	paxosctl accept-loss --store-timeout 60s
+	dcount next --store-timeout 60s other
 }
 
 # skip_to_transaction ID: use up transaction IDs, until the next one is ID.
@@ -104,7 +104,7 @@ skip_to_transaction()
 
 	any_store_start postgres autovacuum=off # it would use transaction IDs
 	skip_to_transaction 2000
-	dcount next -t 60s invoice
+	dcount next --store-timeout 60s invoice
 	original=$(postgres_sql "$identity")
 	"$POSTGRES_BIN/pg_dump" -d "$STORE" --format=custom >dump
 	postgres_stop
@@ -122,10 +122,10 @@ skip_to_transaction()
 	local option
 
 	any_store_start postgres
-	dcount next -t 60s invoice
+	dcount next --store-timeout 60s invoice
 	for option in --data-only --inserts --exclude-table=holdfast.witnesses; do
 		"$POSTGRES_BIN/pg_dump" -d "$STORE" --data-only "$option" >dump
-		dcount next -t 60s invoice
+		dcount next --store-timeout 60s invoice
 		postgres_sql 'TRUNCATE holdfast.head, holdfast.keys, holdfast.changes'
 		postgres_psql "$STORE" -f dump
 		notices_restore
@@ -135,19 +135,19 @@ skip_to_transaction()
 # bats test_tags=ci
 @test "loss: a new store is refused if it has received the keys of a dump, but not its head" {
 	any_store_start postgres
-	dcount next -t 60s invoice
+	dcount next --store-timeout 60s invoice
 	"$POSTGRES_BIN/pg_dump" -d "$STORE" --data-only >dump
 	postgres_reset
 	paxosctl schema | postgres_psql "$STORE"
 	# The new store already has a row in head. By default, psql ignores that error.
 	"$POSTGRES_BIN/psql" -X -d "$STORE" -f dump
-	run -69 dcount next -t 60s invoice
+	run -69 dcount next --store-timeout 60s invoice
 	assert_output_has 'the store is incomplete'
 }
 
 @test "loss: neither maintenance, a subtransaction nor pg_upgrade is taken for a restore" {
 	any_store_start postgres
-	dcount next -t 60s invoice
+	dcount next --store-timeout 60s invoice
 	postgres_restart
 	postgres_psql "$STORE" -c "BEGIN; SAVEPOINT outer_request;
 		SELECT holdfast.request_v1('{0,inspect}'); COMMIT"
@@ -155,7 +155,7 @@ skip_to_transaction()
 	postgres_sql 'VACUUM FULL holdfast.head, holdfast.witnesses'
 	postgres_sql 'CLUSTER holdfast.head USING head_is_single'
 	postgres_sql 'REINDEX SCHEMA CONCURRENTLY holdfast'
-	assert_equal "$(dcount next -t 60s invoice)" 2
+	assert_equal "$(dcount next --store-timeout 60s invoice)" 2
 
 	postgres_shut_down
 	mv "$POSTGRES_DIR/primary" "$POSTGRES_DIR/old"
@@ -165,7 +165,7 @@ skip_to_transaction()
 		-d old -D primary -U postgres)
 	cp "$POSTGRES_DIR/old/postgresql.conf" "$POSTGRES_DIR/primary"
 	postgres_resume
-	assert_equal "$(dcount next -t 60s invoice)" 3
+	assert_equal "$(dcount next --store-timeout 60s invoice)" 3
 }
 
 # bats test_tags=ci
@@ -173,16 +173,16 @@ skip_to_transaction()
 	local guide=$HOLDFAST_SOURCE/docs/guide/use-your-database.md
 
 	any_store_start postgres
-	dcount next -t 60s invoice
+	dcount next --store-timeout 60s invoice
 	postgres_shut_down
 	cp -a "$POSTGRES_DIR/primary" "$POSTGRES_DIR/snapshot"
 	postgres_resume
-	dcount next -t 60s invoice
+	dcount next --store-timeout 60s invoice
 	postgres_shut_down
 	rm -r "$POSTGRES_DIR/primary"
 	mv "$POSTGRES_DIR/snapshot" "$POSTGRES_DIR/primary"
 	postgres_resume
-	paxosctl health -t 60s
+	paxosctl health --store-timeout 60s
 	grep '^DELETE FROM holdfast' "$guide" | postgres_psql "$STORE"
 	notices_restore
 }
@@ -199,11 +199,11 @@ move_to_tablespace()
 # bats test_tags=ci
 @test "loss: a move to another tablespace is not taken for a restore, but a copy is" {
 	any_store_start postgres
-	dcount next -t 60s invoice
+	dcount next --store-timeout 60s invoice
 	move_to_tablespace
-	assert_equal "$(dcount next -t 60s invoice)" 2
+	assert_equal "$(dcount next --store-timeout 60s invoice)" 2
 	postgres_sql 'ALTER TABLE holdfast.head SET TABLESPACE pg_default'
-	assert_equal "$(dcount next -t 60s invoice)" 3
+	assert_equal "$(dcount next --store-timeout 60s invoice)" 3
 	postgres_is_true "recovery_end = '-infinity' FROM holdfast.head"
 
 	postgres_psql "$STORE" -c '\connect postgres postgres' \
@@ -239,7 +239,7 @@ store_rows()
 	any_store_start pgbouncer
 	unpack_sample rc.4 postgres-first-schema
 	postgres_psql "$STORE" -f dump.sql
-	run -69 dcount next -t 60s invoice
+	run -69 dcount next --store-timeout 60s invoice
 	assert_output_has convert-postgres-store.sh
 	settings=$(pooled_state)
 	rows=$(store_rows)
@@ -256,7 +256,7 @@ store_rows()
 	assert_equal "$(store_rows)" "$rows"
 	# The store may come from a backup, so the conversion must not accept a loss.
 	notices_restore
-	assert_equal "$(paxosctl get -t 60s color)" blue
+	assert_equal "$(paxosctl get --store-timeout 60s color)" blue
 }
 
 # bats test_tags=ci
@@ -264,13 +264,13 @@ store_rows()
 	local request
 
 	any_store_start redis
-	dcount next -t 60s invoice
+	dcount next --store-timeout 60s invoice
 	redis_cli primary config set slowlog-log-slower-than 0
-	paxosctl accept-loss -t 60s
+	paxosctl accept-loss --store-timeout 60s
 	mapfile -t request < <(redis_cli primary --json slowlog get 128 |
 		jq -r 'map(.[3] | select(index("accept-loss")))[0][]')
 	redis_cli primary flushdb
-	dcount set -t 60s invoice 1
+	dcount set --store-timeout 60s invoice 1
 	redis_cli primary "${request[@]}"
 	is_unwell lost 'FLUSHDB'
 	[ "${request[0]}" = EVALSHA ]
@@ -281,8 +281,8 @@ store_rows()
 	local seen
 
 	any_store_start postgres
-	dcount next -t 60s invoice
-	seen=$(paxosctl get -t 60s --json holdfast/count/invoice | jq -r .mod_revision)
+	dcount next --store-timeout 60s invoice
+	seen=$(paxosctl get --store-timeout 60s --json holdfast/count/invoice | jq -r .mod_revision)
 	"$POSTGRES_BIN/pg_dump" -d "$STORE" -n holdfast >dump
 	postgres_reset
 	postgres_psql "$STORE" -f dump
@@ -303,7 +303,7 @@ store_rows()
 	wait_until 60 postgres_is_true "bool_or(wait_event_type = 'Lock') FROM pg_stat_activity"
 	: >proceed
 	assert_job_status "$proposer" 69
-	run -1 paxosctl get -t 60s holdfast/decide/color
+	run -1 paxosctl get --store-timeout 60s holdfast/decide/color
 }
 
 @test "health: fails if PostgreSQL would refuse to create or change the store" {
@@ -313,16 +313,16 @@ store_rows()
 	postgres_sql 'DROP PUBLICATION shop; REVOKE CREATE ON DATABASE app FROM app'
 	HOLDFAST_STORE="$STORE?namespace=staging" is_unwell unhealthy 'permission denied'
 	postgres_sql 'GRANT CREATE ON DATABASE app TO app'
-	paxosctl health -t 60s
+	paxosctl health --store-timeout 60s
 	postgres_is_true "to_regnamespace('holdfast') IS NULL"
-	dcount next -t 60s invoice
+	dcount next --store-timeout 60s invoice
 	postgres_sql 'REVOKE UPDATE ON holdfast.head FROM app'
 	is_unwell unhealthy 'permission denied'
 }
 
 @test "health: fails if the memory of Redis is full" {
 	any_store_start redis
-	paxosctl health -t 60s
+	paxosctl health --store-timeout 60s
 	redis_cli primary config set maxmemory 1
 	is_unwell unhealthy memory
 }

@@ -64,13 +64,13 @@ survives_downtime()
 {
 	local key=job$((++count)) runner
 
-	paxosctl failover-wait -t 60s 1h
+	paxosctl failover-wait --store-timeout 60s 1h
 	once --store-timeout 60s --lost-after 1h "$key" -- "${job[@]}" 3>&- &
 	runner=$!
 	wait_until 60 test -e runs
 	"pass_deadlines_$any_store_kind"
 	"$@"
-	run -0 once list -t 60s "$key"
+	run -0 once list --store-timeout 60s "$key"
 	assert_output_has running
 	finish_job "$runner"
 }
@@ -82,19 +82,19 @@ survives_downtime()
 	survives_downtime crash_checkpointer
 
 	# A holder that stays away for its TTL after the restart is gone, even for the first caller.
-	paxosctl failover-wait -t 60s 1s
+	paxosctl failover-wait --store-timeout 60s 1s
 	postgres_expect ok grant 1 1 lock
 	postgres_restart
 	wait_until 60 postgres_is_true "now() > pg_postmaster_start_time() + '2 s'"
 	postgres_expect 'ok 0' renew 1
 
 	# A restart must not revive a lease that only a recovery period has kept.
-	paxosctl failover-wait -t 60s 1h
+	paxosctl failover-wait --store-timeout 60s 1h
 	token=$(dlock acquire --store-timeout 60s -T 1h lapsed)
 	any_store_begin_recovery
 	pass_deadlines_postgres
 	postgres_restart
-	run -69 dlock renew -t 60s lapsed "$token"
+	run -69 dlock renew --store-timeout 60s lapsed "$token"
 }
 
 # bats test_tags=ci
@@ -115,14 +115,14 @@ survives_downtime()
 	run -69 once -w 7s other -- true # the outage lasts longer than the timeout
 	postgres_resume
 	wait "$runner"
-	assert_equal "$(once status -t 60s key | cut -f 2)" 'done'
+	assert_equal "$(once status --store-timeout 60s key | cut -f 2)" 'done'
 }
 
 # --- The first job after a restart or a failover.
 
 @test "outages: once waits out the recovery period, unless it is told not to wait" {
 	any_store_start redis
-	paxosctl failover-wait -t 60s 2s
+	paxosctl failover-wait --store-timeout 60s 2s
 	redis_restart primary
 	run -0 --separate-stderr once --store-timeout 60s first -- echo ran
 	[ "$output" = ran ]
@@ -133,7 +133,7 @@ survives_downtime()
 	run -0 --separate-stderr once --store-timeout 60s --slot day night -- echo ran
 	[ "$output" = ran ]
 
-	paxosctl failover-wait -t 60s 1h
+	paxosctl failover-wait --store-timeout 60s 1h
 	run -137 once --store-timeout 60s --crash-at claimed --lost-after 1h dead -- true
 	redis_restart primary
 	for key in dead new; do
@@ -147,7 +147,7 @@ survives_downtime()
 
 has_crashed()
 {
-	[[ $(once list -t 60s "$1") == *crashed* ]]
+	[[ $(once list --store-timeout 60s "$1") == *crashed* ]]
 }
 
 # lapse_run OPTION... KEY: start the job, and stop its once until the run counts as crashed.
@@ -166,7 +166,7 @@ lapse_run()
 	lapse_run --slot day free
 	kill -CONT "$runner"
 	wait_until 60 grep -q 'has been restored' once.err
-	wait_until 60 sh -c 'once list -t 60s free | grep running'
+	wait_until 60 sh -c 'once list --store-timeout 60s free | grep running'
 	finish_job "$runner"
 
 	lapse_run taken
@@ -197,7 +197,7 @@ keep_running()
 
 is_free()
 {
-	run dlock who -t 60s "$1"
+	run dlock who --store-timeout 60s "$1"
 	[ "$status" = 1 ]
 }
 
@@ -218,7 +218,7 @@ lapse_lock()
 	wait_until 60 grep -q 'the command continues' dlock.err
 	postgres_resume
 	wait_until 60 grep -q 'held again' dlock.err
-	wait_until 60 dlock who -t 60s restarted
+	wait_until 60 dlock who --store-timeout 60s restarted
 	finish_job "$holder"
 
 	keep_running down
@@ -233,7 +233,7 @@ lapse_lock()
 	lapse_lock free
 	kill -CONT "$holder"
 	wait_until 60 grep -q 'held again' dlock.err
-	wait_until 60 dlock who -t 60s free
+	wait_until 60 dlock who --store-timeout 60s free
 	finish_job "$holder"
 
 	lapse_lock taken
@@ -242,7 +242,7 @@ lapse_lock()
 	assert_job_status "$holder" 121
 	grep -q 'another process has taken' dlock.err
 
-	run -121 dlock --store-timeout 60s -T 60s --keep-running broken -- dlock break -t 60s broken
+	run -121 dlock --store-timeout 60s -T 60s --keep-running broken -- dlock break --store-timeout 60s broken
 }
 
 # bats test_tags=ci
@@ -272,7 +272,7 @@ lapse_lock()
 	holder=$!
 	wait_until 60 test -e runs
 	kill -STOP "$holder"
-	run dlock break -t 60s cut-off
+	run dlock break --store-timeout 60s cut-off
 	kill -CONT "$holder"
 	[ "$status" = 1 ] || assert_status 120 # on a slow host, the lock has expired first
 }
@@ -287,13 +287,13 @@ lapse_lock()
 		holder=$!
 		wait_until 60 test -e runs
 		kill -STOP "$holder"
-		dlock break -t 60s "$name" 3>&- &
+		dlock break --store-timeout 60s "$name" 3>&- &
 		breaker=$!
-		entry() { paxosctl get -t 60s --json --prefix "holdfast/lock/$name" | jq -r ".$1"; }
+		entry() { paxosctl get --store-timeout 60s --json --prefix "holdfast/lock/$name" | jq -r ".$1"; }
 		is_notified() { [ "$(entry version)" = 2 ]; }
 		wait_until 60 is_notified
 		kill "$breaker"
-		paxosctl lease revoke -t 60s "$(entry lease)" # like an expiry
+		paxosctl lease revoke --store-timeout 60s "$(entry lease)" # like an expiry
 		kill -CONT "$holder"
 		wait_until 60 grep -qE 'held again|was lost' dlock.err
 		grep -q 'ran dlock break' dlock.err || fail "$(<dlock.err)"
@@ -309,7 +309,7 @@ lapse_lock()
 	wait_until 60 test -e runs
 	kill -STOP "$holder"
 	version_is() { [ "$(paxosctl get --json --prefix holdfast/lock/ | jq .version)" = "$1" ]; }
-	dlock break -t 60s cut-off 3>&- &
+	dlock break --store-timeout 60s cut-off 3>&- &
 	wait_until 60 version_is 2
 	kill "$!"
 	# The third field is the kind of the holder, from which each break learns of the option.
@@ -326,8 +326,8 @@ lapse_lock()
 	holder=$!
 	wait_until 60 test -e runs
 	head -c 600000 /dev/zero >large
-	while paxosctl put -t 60s "large$((n += 1))" <large; do :; done
-	run -69 timeout 20 dlock break -t 60s full
+	while paxosctl put --store-timeout 60s "large$((n += 1))" <large; do :; done
+	run -69 timeout 20 dlock break --store-timeout 60s full
 	assert_output_has 'database space exceeded'
 	finish_job "$holder"
 }

@@ -45,11 +45,11 @@ check_must_exist()
 	assert_output_has 'does not exist'
 	run -69 dlock -s "$1?must_exist=yes" job -- touch ran
 	run -69 paxosctl health -s "$1?must_exist=yes"
-	assert_equal "$(dcount next -t 60s -s "$1?must_exist=no" n)" 1
-	assert_equal "$(dcount next -t 60s -s "$1?must_exist=yes" n)" 2
-	assert_equal "$(dcount next -t 60s -s "$1?must_exist=yes&namespace=a" n)" 1
+	assert_equal "$(dcount next --store-timeout 60s -s "$1?must_exist=no" n)" 1
+	assert_equal "$(dcount next --store-timeout 60s -s "$1?must_exist=yes" n)" 2
+	assert_equal "$(dcount next --store-timeout 60s -s "$1?must_exist=yes&namespace=a" n)" 1
 	once --store-timeout 60s -s "$1?must_exist=yes" job -- test ! -e ran
-	paxosctl health -t 60s -s "$1?must_exist=yes"
+	paxosctl health --store-timeout 60s -s "$1?must_exist=yes"
 }
 
 @test "store URLs: must_exist keeps a local store from being created" {
@@ -70,5 +70,5 @@ check_must_exist()
 @test "store URLs: must_exist keeps a PostgreSQL store from being created" {
 	any_store_start postgres
 	check_must_exist "$STORE"
-	assert_equal "$(dcount next -t 60s -s "$STORE?user=app&must_exist=yes&sslmode=disable" n)" 3
+	assert_equal "$(dcount next --store-timeout 60s -s "$STORE?user=app&must_exist=yes&sslmode=disable" n)" 3
 }

@@ -9,7 +9,7 @@ load ../../lib/postgres
 setup_file()
 {
 	postgres_start
-	paxosctl put -s "$STORE" -t 60s key value
+	paxosctl put -s "$STORE" --store-timeout 60s key value
 }
 
 teardown_file()
@@ -62,13 +62,13 @@ is_waiting_for_standby()
 	hosts=127.0.0.1:$hung_port
 	hang full
 	hosts+=,127.0.0.1:$hung_port,127.0.0.1:$port
-	run_tool paxosctl get -s "postgres://app@$hosts/app?connect_timeout=1" -t 120s key
+	run_tool paxosctl get -s "postgres://app@$hosts/app?connect_timeout=1" --store-timeout 120s key
 	assert_output_is value
 }
 
 @test "postgres connection: a single server that hangs is a timeout" {
 	hang
-	run_tool paxosctl put -s "postgres://app@127.0.0.1:$hung_port/app" -t 200ms key other
+	run_tool paxosctl put -s "postgres://app@127.0.0.1:$hung_port/app" --store-timeout 200ms key other
 	assert_status 69
 	assert_stderr_has "cannot connect to 127.0.0.1, port $hung_port: timed out"
 }
@@ -92,7 +92,7 @@ while True:
 	wait_until 60 test -s noisy
 	options='sslmode=disable&gssencmode=disable&target_session_attrs=any'
 	for phase in login request; do
-		run_tool timeout -s KILL 60 paxosctl get -t 300ms \
+		run_tool timeout -s KILL 60 paxosctl get --store-timeout 300ms \
 			-s "postgres://app@127.0.0.1:$(cat noisy)/$phase?$options" key
 		assert_status 69
 	done
@@ -100,10 +100,10 @@ while True:
 
 @test "postgres connection: variables and the service file complete the URL" {
 	PGHOST=$POSTGRES_DIR PGPORT=$port PGUSER=app \
-		run_tool paxosctl get -s postgresql:// -t 60s key
+		run_tool paxosctl get -s postgresql:// --store-timeout 60s key
 	assert_output_is value
 	printf '%s\n' '[locks]' host=127.0.0.1,127.0.0.1 "port=1,$port" user=app >services
-	PGSERVICEFILE=services run_tool paxosctl get -s 'postgres://?service=locks' -t 60s key
+	PGSERVICEFILE=services run_tool paxosctl get -s 'postgres://?service=locks' --store-timeout 60s key
 	assert_output_is value
 }
 
@@ -137,7 +137,7 @@ while True:
 
 	set_standby_names absent
 	PGOPTIONS='-c client_min_messages=error' \
-		paxosctl put -s "$STORE" -t 200s key value 2>log 3>&- &
+		paxosctl put -s "$STORE" --store-timeout 200s key value 2>log 3>&- &
 	wait_until 60 is_waiting_for_standby
 	postgres_sql "SELECT pg_cancel_backend(pid) FROM pg_stat_activity
 		WHERE wait_event = 'SyncRep'"

@@ -24,8 +24,8 @@ teardown()
 # Create a store whose recovery period outlasts the test.
 create_store()
 {
-	paxosctl put -t 60s key value
-	paxosctl failover-wait -t 60s 600s
+	paxosctl put --store-timeout 60s key value
+	paxosctl failover-wait --store-timeout 60s 600s
 }
 
 use_server()
@@ -79,7 +79,7 @@ critical()
 # The standby misses two earlier tokens and the holder, whose command ignores SIGTERM.
 @test "postgres failover: a forgotten holder ends before the next starts, and no token repeats" {
 	create_store
-	paxosctl failover-wait -t 60s 4s
+	paxosctl failover-wait --store-timeout 60s 4s
 	postgres_add_standby standby
 	HOLDFAST_STORE=$(postgres_url primary standby)
 	disconnect_standby
@@ -115,12 +115,12 @@ critical()
 	wait_until 60 postgres_is_true "sync_state = 'sync' FROM pg_stat_replication"
 	postgres_expect '* can_lose 0' inspect
 	token=$(dlock acquire --store-timeout 60s -T 600s job)
-	number=$(dcount next -t 60s numbers)
+	number=$(dcount next --store-timeout 60s numbers)
 	once --store-timeout 60s report -- sh -c 'echo ran >>runs'
 
 	# Without the standby, a write is not acknowledged.
 	disconnect_standby
-	paxosctl put -t 600s unconfirmed value 3>&- &
+	paxosctl put --store-timeout 600s unconfirmed value 3>&- &
 	writer=$!
 	wait_until 60 postgres_is_true "bool_or(wait_event = 'SyncRep') FROM pg_stat_activity"
 	postgres_kill
@@ -130,8 +130,8 @@ critical()
 	postgres_promote standby
 	use_server standby
 	assert_recovering
-	dlock renew -t 60s job "$token"
-	assert_compare "$(dcount next -t 60s numbers)" -gt "$number"
+	dlock renew --store-timeout 60s job "$token"
+	assert_compare "$(dcount next --store-timeout 60s numbers)" -gt "$number"
 	end_recovery standby
 	once --store-timeout 60s report -- sh -c 'echo ran >>runs'
 	assert_file_is runs ran
@@ -176,7 +176,7 @@ critical()
 	postgres_reset
 	postgres_psql "$STORE" -f dump
 	assert_recovering
-	assert_equal "$(paxosctl get -t 60s key)" value
+	assert_equal "$(paxosctl get --store-timeout 60s key)" value
 	end_recovery
 	assert_compare "$(next_token)" -gt "$token"
 }
@@ -189,7 +189,7 @@ critical()
 	token=$(dlock acquire --store-timeout 60s -T 600s job)
 	postgres_kill
 	postgres_resume
-	dlock check -t 60s job "$token"
+	dlock check --store-timeout 60s job "$token"
 	assert_compare "$(next_token)" -gt "$token"
 	postgres_expect '* recovery_ms 0 can_lose 0' inspect
 	postgres_expect 'ok *' watch a z "$token" '' '' '' 0

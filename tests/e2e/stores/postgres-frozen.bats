@@ -12,7 +12,7 @@ setup_file()
 	postgres_add_pgbouncer
 	# Together, these are far larger than the buffers of the sockets.
 	for i in 1 2 3 4 5 6; do
-		head -c 500000 /dev/zero | tr '\0' x | paxosctl put -s "$STORE" -t 60s "large$i"
+		head -c 500000 /dev/zero | tr '\0' x | paxosctl put -s "$STORE" --store-timeout 60s "large$i"
 	done
 }
 
@@ -59,7 +59,7 @@ assert_harmless()
 	local client
 
 	start_proxy "$1"
-	paxosctl txn -s "$proxy" -t 600s "$2" >reply 3>&- &
+	paxosctl txn -s "$proxy" --store-timeout 600s "$2" >reply 3>&- &
 	client=$!
 	wait_until 60 test -e stalled
 	wait_until 60 describe_blocked_session
@@ -91,10 +91,10 @@ assert_harmless()
 # bats test_tags=ci
 @test "postgres frozen: an error after the commit is an unknown outcome, and spoils no session" {
 	start_proxy pgbouncer FETCH WRONG
-	run_tool paxosctl put -s "$proxy" -t 60s key committed
+	run_tool paxosctl put -s "$proxy" --store-timeout 60s key committed
 	assert_status 120
 	for _ in 1 2 3; do # once for each session of the pool
-		assert_equal "$(paxosctl get -s "$PGBOUNCER_STORE" -t 60s key)" committed
+		assert_equal "$(paxosctl get -s "$PGBOUNCER_STORE" --store-timeout 60s key)" committed
 	done
 }
 
@@ -110,9 +110,9 @@ has_sessions()
 		AS 'BEGIN PERFORM pg_sleep(600); RETURN NEW; END';
 		CREATE TRIGGER delay BEFORE INSERT ON holdfast.keys FOR EACH ROW
 		WHEN (NEW.key = 'delayed') EXECUTE FUNCTION public.delay()"
-	paxosctl put -t 300s delayed value 3>&- &
+	paxosctl put --store-timeout 300s delayed value 3>&- &
 	wait_until 120 has_sessions 1 "wait_event = 'PgSleep'"
 	kill -KILL $!
 	wait_until 60 has_sessions 0 "wait_event = 'PgSleep'"
-	run -1 paxosctl get -t 60s delayed
+	run -1 paxosctl get --store-timeout 60s delayed
 }

@@ -48,14 +48,14 @@ reads()
 }
 
 @test "postgres guest: verbs that change nothing find an empty store, and do not create it" {
-	reads 0 paxosctl health -t 60s
+	reads 0 paxosctl health --store-timeout 60s
 	assert_stderr_has 'does not exist yet'
-	reads 0 paxosctl failover-wait -t 60s
+	reads 0 paxosctl failover-wait --store-timeout 60s
 	wait_s=$output
-	reads 1 paxosctl get -t 60s key
-	reads 1 paxosctl del -t 60s key
-	reads 1 dlock check -t 60s job 1
-	reads 0 dcount get -t 60s visits
+	reads 1 paxosctl get --store-timeout 60s key
+	reads 1 paxosctl del --store-timeout 60s key
+	reads 1 dlock check --store-timeout 60s job 1
+	reads 0 dcount get --store-timeout 60s visits
 	assert_output_is 0
 	reads 0 tpc-coord list --store "$STORE"
 
@@ -65,12 +65,12 @@ reads()
 	write_database_plan
 	reads 0 tpc-coord run --dry-run --log log --store "$STORE" plan
 	postgres_sql 'CREATE SCHEMA holdfast AUTHORIZATION app'
-	reads 1 paxosctl get -t 60s key
+	reads 1 paxosctl get --store-timeout 60s key
 
-	run_tool paxosctl put -t 60s key value
+	run_tool paxosctl put --store-timeout 60s key value
 	assert_status 0
 	assert_stderr_has 'created the schema holdfast'
-	run_tool paxosctl failover-wait -t 60s
+	run_tool paxosctl failover-wait --store-timeout 60s
 	assert_output_is "$wait_s"
 	assert_stderr_is ''
 }
@@ -82,10 +82,10 @@ has_polled()
 
 @test "postgres guest: a watch that starts before the store exists sees its first change" {
 	before=$(grep -c 'holdfast does not exist' "$POSTGRES_DIR/primary.log" || :)
-	paxosctl watch -t 60s key >events 3>&- &
+	paxosctl watch --store-timeout 60s key >events 3>&- &
 	wait_until 60 has_polled $((before + 2))
 	assert_no_store
-	paxosctl put -t 60s key first
+	paxosctl put --store-timeout 60s key first
 	wait_until 60 grep first events
 }
 
@@ -105,7 +105,7 @@ has_polled()
 }
 
 @test "postgres guest: the owner can dump a database in which another role has created the store" {
-	dcount next -s "${STORE/app@/guest@}" -t 60s invoice
+	dcount next -s "${STORE/app@/guest@}" --store-timeout 60s invoice
 	"$POSTGRES_BIN/pg_dump" -d "$STORE" >dump
 	run ! postgres_psql "$STORE" -c 'DELETE FROM holdfast.keys'
 }
@@ -117,8 +117,8 @@ dump_and_drop()
 {
 	local section
 
-	dcount next -t 60s invoice
-	dcount next -t 60s invoice
+	dcount next --store-timeout 60s invoice
+	dcount next --store-timeout 60s invoice
 	for section in pre-data data post-data; do
 		"$POSTGRES_BIN/pg_dump" -d "$STORE" -n holdfast --section="$section" >"$section"
 	done
@@ -127,7 +127,7 @@ dump_and_drop()
 
 assert_no_number()
 {
-	run_tool dcount next -t 60s invoice
+	run_tool dcount next --store-timeout 60s invoice
 	assert_status 69
 	assert_stderr_has "$1"
 }
@@ -137,8 +137,8 @@ assert_no_number()
 	dump_and_drop
 	HOLDFAST_STORE="$STORE?must_exist=yes"
 	assert_no_number 'does not exist'
-	reads 69 dcount get -s "$STORE?user=app&must_exist=yes&sslmode=disable" -t 60s invoice
-	reads 69 paxosctl health -t 60s
+	reads 69 dcount get -s "$STORE?user=app&must_exist=yes&sslmode=disable" --store-timeout 60s invoice
+	reads 69 paxosctl health --store-timeout 60s
 
 	postgres_psql "$STORE" -f pre-data
 	assert_no_number 'restore'
@@ -147,19 +147,19 @@ assert_no_number()
 	sed '/^COPY holdfast.\(changes\|head\)/,/^\\\.$/d' data | postgres_psql "$STORE"
 	postgres_psql "$STORE" -f post-data
 	assert_no_number 'accept-loss'
-	paxosctl accept-loss -t 60s
-	assert_equal "$(dcount next -t 60s invoice)" 3
+	paxosctl accept-loss --store-timeout 60s
+	assert_equal "$(dcount next --store-timeout 60s invoice)" 3
 }
 
 # bats test_tags=ci
 @test "postgres restore: a dump that is loaded over a new store duplicates nothing" {
 	dump_and_drop
-	dcount next -t 60s invoice
+	dcount next --store-timeout 60s invoice
 	cat pre-data data post-data | postgres_psql "$STORE" -v ON_ERROR_STOP=0 2>errors
 	grep 'duplicate key.*head' errors
 	postgres_is_true 'count(*) = count(DISTINCT key) FROM holdfast.keys'
 	run ! postgres_sql 'INSERT INTO holdfast.changes TABLE holdfast.changes'
-	dcount get -t 60s invoice
+	dcount get --store-timeout 60s invoice
 }
 
 # bats test_tags=ci

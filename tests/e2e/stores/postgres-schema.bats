@@ -97,11 +97,11 @@ assert_cheap()
 	export HOLDFAST_STORE=$STORE
 	long=$(openssl rand -hex 30000)
 	for suffix in b c a; do
-		paxosctl put -t 60s "$long$suffix" "$suffix"
+		paxosctl put --store-timeout 60s "$long$suffix" "$suffix"
 	done
-	paxosctl del -t 60s "${long}c"
-	assert_equal "$(paxosctl get -t 60s "${long}b")" b
-	assert_equal "$(paxosctl get -t 60s --prefix "$long" | cut -f 2 | paste -s)" $'a\tb'
+	paxosctl del --store-timeout 60s "${long}c"
+	assert_equal "$(paxosctl get --store-timeout 60s "${long}b")" b
+	assert_equal "$(paxosctl get --store-timeout 60s --prefix "$long" | cut -f 2 | paste -s)" $'a\tb'
 }
 
 # bats test_tags=ci

@@ -49,7 +49,7 @@ await_commit()
 # Start a write, and kill its client while the commit waits for the standby.
 abandon_commit()
 {
-	paxosctl put -t 600s key value 3>&- &
+	paxosctl put --store-timeout 600s key value 3>&- &
 	await_commit
 	end_jobs
 }
@@ -71,7 +71,7 @@ assert_no_session_is_left()
 }
 
 @test "postgres standby: clients that time out leave no session behind" {
-	paxosctl put -t 60s key value
+	paxosctl put --store-timeout 60s key value
 	postgres_shut_down standby
 	abandon_commit
 	assert_no_session_is_left
@@ -148,8 +148,8 @@ stall_write_of()
 
 # bats test_tags=ci
 @test "postgres standby: a deletion that was retried in vain has an unknown outcome" {
-	dcount incr -t 60s visits
-	stall_write_of hold_clock_until waiting dcount del -t 500ms visits
+	dcount incr --store-timeout 60s visits
+	stall_write_of hold_clock_until waiting dcount del --store-timeout 500ms visits
 	touch waiting
 	assert_job_status "$caller" 120
 }
@@ -166,13 +166,13 @@ lose_write_of()
 # bats test_tags=ci
 @test "postgres standby: a write that only the primary has is reported to no client" {
 	# The first ID publishes the shared lease, so the next call writes nothing but its number.
-	dcount next -t 60s --id first invoice
-	lose_write_of dcount next -t 600s --id order invoice
-	run_tool dcount next -t 500ms --id order invoice
+	dcount next --store-timeout 60s --id first invoice
+	lose_write_of dcount next --store-timeout 600s --id order invoice
+	run_tool dcount next --store-timeout 500ms --id order invoice
 	assert_status 69
-	run_tool dcount get -t 500ms invoice
+	run_tool dcount get --store-timeout 500ms invoice
 	assert_status 69
-	run_tool paxosctl health -t 500ms
+	run_tool paxosctl health --store-timeout 500ms
 	assert_status 69
 	await_commit
 	[ ! -s answer ]
@@ -180,13 +180,13 @@ lose_write_of()
 	postgres_resume standby
 	wait "$caller"
 	assert_file_is answer 2
-	assert_equal "$(dcount next -t 60s --id order invoice)" 2
+	assert_equal "$(dcount next --store-timeout 60s --id order invoice)" 2
 }
 
 @test "postgres standby: a poll that finds no event does not wait for the standby" {
-	paxosctl put -t 60s key value
+	paxosctl put --store-timeout 60s key value
 	first=$(postgres_sql 'SELECT revision FROM holdfast.head')
-	last=$(paxosctl put -t 60s other value)
+	last=$(paxosctl put --store-timeout 60s other value)
 	export PGOPTIONS='-c default_transaction_read_only=on'
 	SEEN=$last postgres_expect 'ok * key value *' run range key '' 0 0 0 0 '' 0 0 0 0
 	postgres_expect "ok $((last + 1)) 0 0" watch key '' "$last" '' '' '' 0

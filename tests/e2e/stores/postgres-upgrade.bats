@@ -58,7 +58,7 @@ functions()
 new_functions()
 {
 	postgres_reset
-	paxosctl put -t 60s key value &>/dev/null
+	paxosctl put --store-timeout 60s key value &>/dev/null
 	functions
 }
 
@@ -89,12 +89,12 @@ assert_no_loss()
 		admit_guest
 		before=$(privileges)
 		run ! assert_equal "$(functions)" "$new"
-		run_tool dcount next -s "$PGBOUNCER_STORE" -t 60s ticket
+		run_tool dcount next -s "$PGBOUNCER_STORE" --store-timeout 60s ticket
 		assert_output_is 1
 		assert_stderr_is ''
 		assert_equal "$(functions)" "$new"
 		assert_equal "$(privileges)" "$before"
-		assert_equal "$(dcount next -s "${STORE/app@/guest@}" -t 60s ticket)" 2
+		assert_equal "$(dcount next -s "${STORE/app@/guest@}" --store-timeout 60s ticket)" 2
 		postgres_expect 'ok 0' renew 1 # as an older client would send it
 		assert_no_loss
 	done
@@ -110,11 +110,11 @@ assert_no_loss()
 		wait_until 60 postgres_is_true "count(*) = 1 FROM holdfast.keys WHERE key = 'old$i'"
 	done
 	for i in 1 2 3 4; do
-		dcount next -t 60s ticket >"number$i" 3>&- &
+		dcount next --store-timeout 60s ticket >"number$i" 3>&- &
 		callers+=("$!")
 	done
 	for pid in "${callers[@]}"; do wait "$pid"; done
-	run_tool paxosctl health -t 60s
+	run_tool paxosctl health --store-timeout 60s
 	[[ $stderr != *outdated* ]]
 	: >finish
 	for pid in "${clients[@]}"; do wait "$pid"; done
@@ -125,7 +125,7 @@ assert_no_loss()
 @test "postgres upgrade: it does not hide a restore" {
 	new=$(new_functions)
 	load_dump rc.9
-	run -69 dcount next -t 60s ticket
+	run -69 dcount next --store-timeout 60s ticket
 	assert_output_has restored
 	assert_equal "$(functions)" "$new"
 }
@@ -136,10 +136,10 @@ assert_no_loss()
 	admit_guest
 	old=$(functions)
 	export HOLDFAST_STORE=${STORE/app@/guest@}
-	run_tool dcount next -t 60s ticket
+	run_tool dcount next --store-timeout 60s ticket
 	assert_output_is 1
 	assert_stderr_is ''
-	run -0 paxosctl health -t 60s
+	run -0 paxosctl health --store-timeout 60s
 	assert_output_has 'paxosctl schema --upgrade | psql'
 	assert_equal "$(functions)" "$old"
 
@@ -147,7 +147,7 @@ assert_no_loss()
 	paxosctl schema --upgrade | postgres_psql "${STORE/app@/postgres@}"
 	assert_equal "$(functions)" "$new"
 	assert_equal "$(privileges)" "$before"
-	run -0 paxosctl health -t 60s
+	run -0 paxosctl health --store-timeout 60s
 	[[ $output != *outdated* ]]
 	assert_no_loss
 }
@@ -159,8 +159,8 @@ assert_no_loss()
 	postgres_psql "$STORE" -c 'BEGIN; LOCK holdfast.head IN ROW SHARE MODE' \
 		-c '\! touch locked; cat finish' 3>&- &
 	wait_until 60 test -e locked
-	assert_equal "$(dcount next -t 60s ticket)" 1
-	run -0 paxosctl health -t 60s
+	assert_equal "$(dcount next --store-timeout 60s ticket)" 1
+	run -0 paxosctl health --store-timeout 60s
 	assert_output_has 'schema --upgrade'
 	assert_equal "$(functions)" "$old"
 	assert_no_loss
@@ -170,14 +170,14 @@ assert_no_loss()
 	postgres_reset
 	paxosctl schema | sed 's/-- Version [0-9]* /-- Version 1000 /' | postgres_psql "$STORE"
 	old=$(functions)
-	dcount next -t 60s ticket
+	dcount next --store-timeout 60s ticket
 	paxosctl schema --upgrade | postgres_psql "$STORE"
 	assert_equal "$(functions)" "$old"
 
 	old_store rc.10
 	old=$(functions)
 	postgres_sql 'GRANT CREATE ON SCHEMA holdfast TO guest'
-	run -77 dcount next -t 60s ticket
+	run -77 dcount next --store-timeout 60s ticket
 	paxosctl schema --upgrade >upgrade.sql
 	run ! postgres_psql "$STORE" -f upgrade.sql
 	assert_equal "$(functions)" "$old"
@@ -187,6 +187,6 @@ assert_no_loss()
 @test "postgres upgrade: no function has changed without a new version" {
 	new=$(new_functions)
 	load_dump rc.12
-	paxosctl get -t 60s color
+	paxosctl get --store-timeout 60s color
 	assert_equal "$(functions)" "$new"
 }

@@ -102,9 +102,9 @@ has_connected()
 }
 
 @test "postgres waiters: a quiet watch gives up its connection and misses no change" {
-	PGAPPNAME=watcher paxosctl watch --timeout 60s key >events 3>&- &
+	PGAPPNAME=watcher paxosctl watch --store-timeout 60s key >events 3>&- &
 	wait_until 120 has_connected watcher 2
-	paxosctl put --timeout 60s key changed
+	paxosctl put --store-timeout 60s key changed
 	wait_until 120 grep changed events
 }
 

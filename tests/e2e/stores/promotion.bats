@@ -19,7 +19,7 @@ teardown()
 # Take an invoice number, and make a payment.
 issue_and_pay()
 {
-	dcount next -t 60s invoice >>numbers
+	dcount next --store-timeout 60s invoice >>numbers
 	once --store-timeout 60s pay -- sh -c 'echo paid >>payments'
 }
 
@@ -27,7 +27,7 @@ start_postgres()
 {
 	postgres_start
 	export HOLDFAST_STORE=$STORE
-	dcount next -t 60s invoice >numbers
+	dcount next --store-timeout 60s invoice >numbers
 }
 
 # use_postgres NAME: send the first request to a promoted server, and end its recovery period.
@@ -35,29 +35,29 @@ use_postgres()
 {
 	STORE=$(postgres_url "$1")
 	HOLDFAST_STORE=$STORE
-	dcount get -t 60s invoice
+	dcount get --store-timeout 60s invoice
 	postgres_sql "UPDATE holdfast.head SET recovery_end = '-infinity'" "$1"
 }
 
 use_redis()
 {
 	HOLDFAST_STORE=$(redis_url "$1")${2:-}
-	dcount get -t 60s invoice
+	dcount get --store-timeout 60s invoice
 	redis_cli "$1" hset '{holdfast}:head' recovery_end_ms 0
 }
 
 assert_stopped()
 {
-	run -69 dcount next -t 60s invoice
+	run -69 dcount next --store-timeout 60s invoice
 	assert_output_has 'paxosctl accept-loss'
 	run -69 once --store-timeout 60s pay -- sh -c 'echo paid >>payments'
 	assert_file_is payments paid
-	run -1 paxosctl health -t 60s
+	run -1 paxosctl health --store-timeout 60s
 	assert_output_has $'\tlost\t'
 
-	dcount set -t 60s invoice 2
-	paxosctl accept-loss -t 60s
-	assert_equal "$(dcount next -t 60s invoice)" 3
+	dcount set --store-timeout 60s invoice 2
+	paxosctl accept-loss --store-timeout 60s
+	assert_equal "$(dcount next --store-timeout 60s invoice)" 3
 }
 
 @test "promotion: a standby that was stopped has lost writes, also with the functions of rc.10" {
@@ -134,7 +134,7 @@ is_at_segment_start()
 @test "promotion: a standby that was stopped at the start of a segment has lost writes" {
 	start_postgres
 	postgres_add_standby standby
-	dcount incr -t 60s visits # the standby replays this again when it restarts
+	dcount incr --store-timeout 60s visits # the standby replays this again when it restarts
 	switch_segment
 	postgres_shut_down standby
 	issue_and_pay
@@ -158,7 +158,7 @@ start_witness()
 	start_postgres
 	postgres_add_standby standby
 	HOLDFAST_STORE=$(postgres_url primary standby)
-	dcount incr -t 60s visits
+	dcount incr --store-timeout 60s visits
 	postgres_catch_up standby
 	postgres_set primary_conninfo '' standby # the standby is cut off, which leaves no evidence
 	wait_until 60 postgres_is_true 'count(*) = 0 FROM pg_stat_replication'
@@ -190,7 +190,7 @@ start_witness()
 @test "promotion: a Redis replica may have lost writes, but its restart loses no more" {
 	redis_start
 	export HOLDFAST_STORE=$STORE
-	dcount next -t 60s invoice
+	dcount next --store-timeout 60s invoice
 	redis_add_replica replica
 	redis_cli replica replicaof no one
 	issue_and_pay
@@ -201,7 +201,7 @@ start_witness()
 	sed -i '/^replicaof/d' "$redis_dir"/replica/*.conf
 	redis_restart replica
 	use_redis replica
-	assert_equal "$(dcount next -t 60s invoice)" 4
+	assert_equal "$(dcount next --store-timeout 60s invoice)" 4
 }
 
 @test "promotion: a Redis primary that has been a replica in between may have lost writes" {
@@ -209,7 +209,7 @@ start_witness()
 	export HOLDFAST_STORE=$STORE
 	redis_add_replica replica
 	issue_and_pay
-	once forget -t 60s pay # as if the write had been lost
+	once forget --store-timeout 60s pay # as if the write had been lost
 	redis_cli primary replicaof 127.0.0.1 1
 	redis_cli primary replicaof no one
 	use_redis primary
@@ -224,7 +224,7 @@ has_redis_recovery()
 @test "promotion: a client that has seen more than a restarted Redis records the loss for all" {
 	redis_start
 	export HOLDFAST_STORE=$STORE
-	dcount next -t 60s invoice
+	dcount next --store-timeout 60s invoice
 	cp -a "$redis_dir/primary/appendonlydir" earlier
 	issue_and_pay
 	start_witness
@@ -251,7 +251,7 @@ has_redis_recovery()
 	rm payments watched
 	redis_start
 	HOLDFAST_STORE=$STORE
-	dcount next -t 60s invoice
+	dcount next --store-timeout 60s invoice
 	issue_and_pay
 	start_witness
 	redis_cli primary eval "redis.call('DEL', unpack(redis.call('KEYS', '*')))" 0
@@ -266,7 +266,7 @@ promote_redis()
 {
 	redis_start
 	export HOLDFAST_STORE=$STORE
-	dcount next -t 60s invoice
+	dcount next --store-timeout 60s invoice
 	redis_add_replica replica
 	redis_cli replica replicaof no one
 	issue_and_pay
@@ -276,7 +276,7 @@ promote_redis()
 assert_only_tolerant_clients_go_on()
 {
 	HOLDFAST_STORE=$(redis_url replica)
-	dcount next -s "$HOLDFAST_STORE?accept_data_loss=yes" -t 60s ticket
+	dcount next -s "$HOLDFAST_STORE?accept_data_loss=yes" --store-timeout 60s ticket
 	once --store "$HOLDFAST_STORE?accept_data_loss=yes" --store-timeout 60s job -- true
 	assert_stopped
 }
@@ -291,7 +291,7 @@ assert_only_tolerant_clients_go_on()
 	assert_only_tolerant_clients_go_on
 
 	redis_cli replica flushdb
-	run -69 dcount next -s "$HOLDFAST_STORE?accept_data_loss=yes" -t 60s ticket
+	run -69 dcount next -s "$HOLDFAST_STORE?accept_data_loss=yes" --store-timeout 60s ticket
 	assert_output_has FLUSHDB
 }
 
@@ -301,10 +301,10 @@ open_redis_loss()
 	redis_cli primary --pipe <dump.resp
 	export HOLDFAST_STORE
 	use_redis primary
-	run -69 dcount next -t 60s invoice
-	assert_equal "$(dcount next -s "$STORE?accept_data_loss=yes" -t 60s invoice)" 2
-	paxosctl accept-loss -t 60s
-	assert_equal "$(dcount next -t 60s invoice)" 3
+	run -69 dcount next --store-timeout 60s invoice
+	assert_equal "$(dcount next -s "$STORE?accept_data_loss=yes" --store-timeout 60s invoice)" 2
+	paxosctl accept-loss --store-timeout 60s
+	assert_equal "$(dcount next --store-timeout 60s invoice)" 3
 	redis_stop
 }
 

@@ -23,7 +23,7 @@ use()
 	kind=$1
 	"${kind}_start"
 	export HOLDFAST_STORE=$STORE
-	paxosctl failover-wait -t 60s 1h
+	paxosctl failover-wait --store-timeout 60s 1h
 }
 
 # Start a recovery period in which all leases are past their deadlines.
@@ -48,14 +48,14 @@ acquired_lock()
 	local token
 
 	token=$(dlock acquire --store-timeout 60s -T 10m job)
-	run -1 paxosctl failover-wait -t 60s 9m
-	dlock check -t 60s job "$token"
-	dlock renew -t 60s job "$token"
+	run -1 paxosctl failover-wait --store-timeout 60s 9m
+	dlock check --store-timeout 60s job "$token"
+	dlock renew --store-timeout 60s job "$token"
 	"lapse_$kind"
-	run -69 dlock renew -t 60s job "$token"
-	run -69 dlock check -t 60s job "$token"
+	run -69 dlock renew --store-timeout 60s job "$token"
+	run -69 dlock check --store-timeout 60s job "$token"
 	[[ $output = *'deadline has passed'* ]]
-	dlock release -t 60s job "$token"
+	dlock release --store-timeout 60s job "$token"
 }
 
 # The store is left as by a failover that keeps the holder's entry and loses its slot.
@@ -66,20 +66,20 @@ lost_slot()
 	dlock -T 6s --slots 2 pool -- sh -c 'touch held; exec tail -f /dev/null' 3>&- &
 	holder=$!
 	wait_until 60 test -e held
-	paxosctl del -t 60s $'holdfast/lock-slot/pool\t0000000000' || : # it may have expired
+	paxosctl del --store-timeout 60s $'holdfast/lock-slot/pool\t0000000000' || : # it may have expired
 	wait "$holder" || result=$?
 	[ "$result" = 121 ]
 }
 
 sets_wait_on_replicas()
 {
-	run -0 paxosctl failover-wait -t 60s "$1"
+	run -0 paxosctl failover-wait --store-timeout 60s "$1"
 	[[ $output != *replicas* ]]
 }
 
 sets_wait_with_warning()
 {
-	within_ideal_time 60 run -0 paxosctl failover-wait -t 3s "$1"
+	within_ideal_time 60 run -0 paxosctl failover-wait --store-timeout 3s "$1"
 	assert_output_has 'cannot confirm that the replicas'
 }
 
@@ -134,7 +134,7 @@ miss_the_release()
 		{ : >held; exec tail -f /dev/null; } & wait' 3>&- &
 	holder=$!
 	wait_until 60 test -e held
-	dlock break --timeout 60s job 3>&- &
+	dlock break --store-timeout 60s job 3>&- &
 	breaker=$!
 	wait_until 60 test -e cleaning
 	kill -STOP "$breaker"

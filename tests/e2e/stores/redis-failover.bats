@@ -25,7 +25,7 @@ start()
 {
 	redis_start "$@"
 	HOLDFAST_STORE=$STORE${ACCEPTS:+?accept_data_loss=yes}
-	paxosctl put -t 60s key value
+	paxosctl put --store-timeout 60s key value
 	set_wait 600
 }
 
@@ -60,7 +60,7 @@ assert_recovering()
 
 assert_key_is()
 {
-	run_tool paxosctl get -t 60s key
+	run_tool paxosctl get --store-timeout 60s key
 	assert_output_is "$1"
 }
 
@@ -239,7 +239,7 @@ contend_after_failover()
 	redis_restart primary
 	assert_recovering
 	assert_key_is value
-	dlock check -t 60s job "$token"
+	dlock check --store-timeout 60s job "$token"
 	end_recovery
 	assert_compare "$(next_token)" -gt "$token"
 	APPENDFSYNC=always assert_reply 'ok * recovery_ms 0 can_lose 0' inspect
@@ -252,7 +252,7 @@ contend_after_failover()
 	redis_restart primary
 	assert_recovering
 	assert_key_is value
-	dlock renew -t 60s job "$token"
+	dlock renew --store-timeout 60s job "$token"
 	APPENDFSYNC=everysec assert_reply 'ok * can_lose 1 warning appendfsync is everysec*' inspect
 	end_recovery
 	assert_compare "$(next_token)" -gt "$token"
@@ -260,7 +260,7 @@ contend_after_failover()
 
 @test "redis restart: without AOF, the server is refused unless the URL accepts it" {
 	redis_start 'appendonly no'
-	run_tool paxosctl put -s "$STORE" -t 60s key value
+	run_tool paxosctl put -s "$STORE" --store-timeout 60s key value
 	[ "$status" != 0 ]
 	assert_stderr_has 'appendonly is no'
 	assert_stderr_has 'CONFIG SET appendonly yes, CONFIG SET appendfsync always and'
@@ -313,7 +313,7 @@ contend_after_failover()
 @test "redis loss: only a policy that can evict the store's keys is refused" {
 	start 'maxmemory 100mb' 'maxmemory-policy volatile-lru'
 	redis_cli primary config set maxmemory-policy allkeys-lru
-	run_tool paxosctl get -t 60s key
+	run_tool paxosctl get --store-timeout 60s key
 	[ "$status" != 0 ]
 	assert_stderr_has 'maxmemory-policy is allkeys-lru'
 	redis_cli primary config set maxmemory 0
@@ -361,15 +361,15 @@ is_empty()
 	redis_cli primary config set maxmemory 1
 
 	# The expiry is a write that comes first, after which Redis itself would allow anything.
-	run_tool paxosctl put -t 60s key new
+	run_tool paxosctl put --store-timeout 60s key new
 	assert_status 74
 	assert_stderr_has 'out of memory'
 	run_tool dlock --store-timeout 60s -n other -- true
 	assert_status 74
 	assert_key_is value
-	dlock renew -t 60s job "$token"
-	dlock release -t 60s job "$token"
-	paxosctl del -t 60s key
+	dlock renew --store-timeout 60s job "$token"
+	dlock release --store-timeout 60s job "$token"
+	paxosctl del --store-timeout 60s key
 	assert_compare "$(redis_cli primary memory usage '{holdfast}:values' samples 0)" -lt 100000
 
 	redis_cli primary config set maxmemory 0
@@ -382,7 +382,7 @@ is_empty()
 	redis_cli primary set session 1 ex 3600
 	printf '%500000s' '' >value
 	for _ in $(seq 40); do
-		paxosctl put -t 60s large - <value
+		paxosctl put --store-timeout 60s large - <value
 	done
 	assert_equal "$(redis_cli primary exists session)" 1
 }

@@ -137,7 +137,7 @@ changes_so_far()
 	# shellcheck disable=SC2046 # one argument for each lease
 	make_overdue $(seq 14)
 	assert_reply 'TRYAGAIN *' run range k l 0 0 0 0 c 0 0 0 0
-	run_tool paxosctl get -s "$STORE" -t 60s --prefix k
+	run_tool paxosctl get -s "$STORE" --store-timeout 60s --prefix k
 	assert_status 1
 	assert_output_is ''
 }

@@ -23,7 +23,7 @@ teardown()
 # assert_next NUMBER URL [OPTION...]: the store works, and its counter reaches NUMBER.
 assert_next()
 {
-	run_tool dcount next -t 60s -s "${@:2}" counter
+	run_tool dcount next --store-timeout 60s -s "${@:2}" counter
 	assert_status 0 && assert_output_is "$1"
 }
 
@@ -31,7 +31,7 @@ assert_next()
 # password. Every password in this file contains "hunter2".
 assert_fails()
 {
-	run_tool paxosctl put -t 60s -s "${@:3}" key value
+	run_tool paxosctl put --store-timeout 60s -s "${@:3}" key value
 	assert_status "$1" && assert_stderr_has "$2" || return 1
 	[[ $stderr != *hunter2* ]] || fail "a password is shown: $stderr"
 }
@@ -39,7 +39,7 @@ assert_fails()
 # Likewise for an error that is retried until the timeout.
 assert_keeps_failing()
 {
-	within_ideal_time 60 assert_fails "$@" -t 3s
+	within_ideal_time 60 assert_fails "$@" --store-timeout 3s
 }
 
 # write_password FILE PASSWORD
@@ -103,8 +103,8 @@ prepare_tls()
 	redis_start "tls-port $port" "${tls[@]}" 'tls-auth-clients no'
 	for url in "$STORE" "rediss://127.0.0.1:$port"; do
 		head -c 1000000 /dev/urandom >value
-		HOLDFAST_TLS_CA=ca.pem paxosctl put -t 60s -s "$url" key <value
-		HOLDFAST_TLS_CA=ca.pem paxosctl get -t 60s -s "$url" key | cmp -n 1000000 - value
+		HOLDFAST_TLS_CA=ca.pem paxosctl put --store-timeout 60s -s "$url" key <value
+		HOLDFAST_TLS_CA=ca.pem paxosctl get --store-timeout 60s -s "$url" key | cmp -n 1000000 - value
 	done
 }
 
@@ -147,8 +147,8 @@ prepare_tls()
 	redis_start 'user app on >old-hunter2 ~* +@all'
 	write_password password old-hunter2
 	url="redis://app@${STORE#redis://}?password_file=password"
-	paxosctl watch -t 60s -s "$url" key >events 2>&1 3>&- 4>&- &
-	is_seen() { paxosctl put -t 60s -s "$STORE" key "$1" && grep "$1" events; }
+	paxosctl watch --store-timeout 60s -s "$url" key >events 2>&1 3>&- 4>&- &
+	is_seen() { paxosctl put --store-timeout 60s -s "$STORE" key "$1" && grep "$1" events; }
 	wait_until 60 is_seen before
 	redis_cli primary acl setuser app '>new-hunter2'
 	write_password new new-hunter2
@@ -189,9 +189,9 @@ prepare_tls()
 	dlock --store-timeout 60s name -- true
 	assert_equal "$(once --store-timeout 60s key -- echo first)" first
 	assert_equal "$(once --store-timeout 60s key -- echo first)" first
-	paxosctl put -t 60s a 1
-	paxosctl del -t 60s a
-	paxosctl failover-wait -t 60s
+	paxosctl put --store-timeout 60s a 1
+	paxosctl del --store-timeout 60s a
+	paxosctl failover-wait --store-timeout 60s
 	assert_equal "$(redis_cli primary acl log | sed -n '/^object$/{n;p}' | sort -u)" \
 		'config|get'
 }
@@ -235,7 +235,7 @@ prepare_tls()
 	assert_next 1 "$url" --tls-ca ca.pem --tls-cert client.pem --tls-key client.key
 	dlock -s "$url" --store-timeout 60s --tls-ca ca.pem --tls-cert client.pem \
 		--tls-key client.key x -- \
-		env -C / -u HOLDFAST_STORE dcount next -t 60s inherited
+		env -C / -u HOLDFAST_STORE dcount next --store-timeout 60s inherited
 	printf 'tls-%s = %s\n' ca "$PWD/ca.pem" cert "$PWD/client.pem" key "$PWD/client.key" \
 		>holdfast.conf
 	chmod 644 holdfast.conf
@@ -251,12 +251,12 @@ prepare_tls()
 
 @test "a server that does not respond is unavailable, because nothing was sent to it" {
 	start_fake_server 'b""'
-	assert_fails 69 'timed out' "redis://:hunter2@$fake" -t 3s
+	assert_fails 69 'timed out' "redis://:hunter2@$fake" --store-timeout 3s
 }
 
 @test "a write whose reply never arrives has an unknown outcome" {
 	start_fake_server 'b"+redis_version:7.0.0\nrole:master\r\n"'
-	assert_fails 120 'timed out waiting for a reply' "redis://$fake" -t 3s
+	assert_fails 120 'timed out waiting for a reply' "redis://$fake" --store-timeout 3s
 }
 
 # bats test_tags=slow,ci
@@ -265,7 +265,7 @@ prepare_tls()
 	assert_next 1 "$STORE"
 	redis_add_replica replica
 	assert_fails 69 'is a read-only replica' "$(redis_url replica)"
-	run_tool dcount get -t 60s -s "$(redis_url replica)" counter
+	run_tool dcount get --store-timeout 60s -s "$(redis_url replica)" counter
 	assert_status 69
 }
 
@@ -289,7 +289,7 @@ prepare_tls()
 	aof_has_failed() { redis_cli primary info persistence | grep aof_last_write_status:err; }
 	wait_until 60 aof_has_failed
 	assert_fails 74 'cannot write to its disk' "$STORE"
-	assert_equal "$(dcount get -t 60s -s "$STORE" counter)" 1
+	assert_equal "$(dcount get --store-timeout 60s -s "$STORE" counter)" 1
 }
 
 @test "a server with too few replicas says so" {
@@ -393,8 +393,8 @@ prepare_tls()
 # Start a watch through the sentinel, and wait until it has delivered a change.
 start_watch()
 {
-	paxosctl watch -t 60s -s "$(redis_sentinel_url sentinel)" key >events 2>&1 3>&- 4>&- &
-	change_is_seen() { paxosctl put -t 60s -s "$STORE" key value && test -s events; }
+	paxosctl watch --store-timeout 60s -s "$(redis_sentinel_url sentinel)" key >events 2>&1 3>&- 4>&- &
+	change_is_seen() { paxosctl put --store-timeout 60s -s "$STORE" key value && test -s events; }
 	wait_until 60 change_is_seen
 }
 
@@ -441,7 +441,7 @@ start_watch()
 
 @test "redis store: once does not start a command while the store is recovering" {
 	redis_start
-	paxosctl failover-wait -s "$STORE" -t 60s 1h
+	paxosctl failover-wait -s "$STORE" --store-timeout 60s 1h
 	redis_restart primary
 	run -69 once -s "$STORE" --store-timeout 60s --no-wait k -- touch ran
 	assert_output_has 'k: not run: '

@@ -32,8 +32,8 @@ write_restart()
 		fail) exit 1 ;;
 		term) kill -TERM "$(cat "$1.pid")" ;;
 		kill) kill -KILL "$(cat "$1.pid")" ;;
-		break) dlock break -t 60s --if-token "$DLOCK_TOKEN" "$DLOCK_NAME" & ;;
-		revoke) paxosctl lease revoke -t 60s "$DLOCK_LEASE" ;;
+		break) dlock break --store-timeout 60s --if-token "$DLOCK_TOKEN" "$DLOCK_NAME" & ;;
+		revoke) paxosctl lease revoke --store-timeout 60s "$DLOCK_LEASE" ;;
 		esac
 		timeout 20 tail -f --pid=$$ /dev/null &
 		wait "$!"
@@ -90,7 +90,7 @@ rollout()
 		wait "${pids[host]}" || statuses[host]=$?
 	done
 	wait_until 60 places_are 0
-	dlock list -t 60s -j "$k" | jq -r .command | sort >failed
+	dlock list --store-timeout 60s -j "$k" | jq -r .command | sort >failed
 	echo "slots: $slots; statuses: ${statuses[*]}; failed: $(paste -s failed)"
 	paste -s record
 
@@ -101,7 +101,7 @@ rollout()
 	done
 	if [ -s failed ]; then
 		run -123 dlock --store-timeout 60s -n -E 0 --slots "$slots" "$k" -- true
-		dlock break -t 60s "$k"
+		dlock break --store-timeout 60s "$k"
 	fi
 	dlock --store-timeout 60s -T 60s -n --slots "$slots" "$k" -- true
 }
@@ -145,10 +145,10 @@ forgotten_holder()
 	wait_until 60 test -e held
 	kill -STOP "$holder"
 	"$@"
-	run -69 dlock who -t 60s "$k"
+	run -69 dlock who --store-timeout 60s "$k"
 	kill -CONT "$holder"
 	assert_job_status "$holder" 121
-	assert_equal "$(dlock who -t 60s "$k" | cut -f 2,5)" "failed"$'\t'"$holder"
+	assert_equal "$(dlock who --store-timeout 60s "$k" | cut -f 2,5)" "failed"$'\t'"$holder"
 }
 
 promote_standby()
@@ -163,7 +163,7 @@ promote_standby()
 	postgres_add_standby standby
 	HOLDFAST_STORE=$(postgres_url primary standby)
 	export HOLDFAST_STORE
-	paxosctl failover-wait -t 60s 1h
+	paxosctl failover-wait --store-timeout 60s 1h
 	postgres_catch_up standby
 	postgres_shut_down standby
 	forgotten_holder promote_standby

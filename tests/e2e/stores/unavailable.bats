@@ -30,7 +30,7 @@ start_waiters()
 	local -a options=(--store-timeout 2s -w 0.2)
 
 	dlock acquire --store-timeout 60s "$k"
-	paxosctl put -t 60s "$k/1" leader
+	paxosctl put --store-timeout 60s "$k/1" leader
 	hold_clock_until expire dlock "${options[@]}" -E 0 --status-fd 5 "$k" -- touch ran \
 		5>status 3>&- &
 	waiters=($!)

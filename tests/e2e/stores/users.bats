@@ -132,13 +132,13 @@ forget_postgres()
 forget_redis()
 {
 	redis_cli primary flushall
-	paxosctl accept-loss -t 60s
+	paxosctl accept-loss --store-timeout 60s
 }
 
 check_forgotten_users()
 {
 	use "$1"
-	assert_equal "$(dcount next -t 60s invoice)" 1
+	assert_equal "$(dcount next --store-timeout 60s invoice)" 1
 	mkfifo wake
 	job=(sh -c 'echo >>runs; read -r x <wake; echo result')
 	dlock --store-timeout 60s -T 12s lock -- \
@@ -149,10 +149,10 @@ check_forgotten_users()
 	wait_until 60 test -e runs -a -e held
 	"forget_$1"
 
-	run -0 --separate-stderr dcount next -t 60s invoice
+	run -0 --separate-stderr dcount next --store-timeout 60s invoice
 	[[ $output = 1 && $stderr = *'numbers may repeat'* ]]
 	wait_until 60 grep -q 'it has been restored' once.err
-	[[ $(once list -t 60s job) = *running* ]]
+	[[ $(once list --store-timeout 60s job) = *running* ]]
 	echo >wake
 	wait "$runner"
 	assert_equal "$(once --store-timeout 60s job -- "${job[@]}")" result

@@ -156,12 +156,12 @@ overtake()
 
 @test "names: a log loses a name that a call with --store claims at the same moment" {
 	overtake STOP_AFTER=/v3/lease/grant '--log A' "--log B --store $store_url"
-	run -1 paxosctl get -t 60s holdfast/tpc/owner/paid
+	run -1 paxosctl get --store-timeout 60s holdfast/tpc/owner/paid
 }
 
 @test "names: a log loses a name that another log claims at the same moment" {
 	hold_clock_until never overtake STOP_AFTER=/v3/lease/grant '--log A' '--log B'
-	paxosctl get -t 60s holdfast/tpc/owner/paid | grep -F "the log $PWD/B on"
+	paxosctl get --store-timeout 60s holdfast/tpc/owner/paid | grep -F "the log $PWD/B on"
 }
 
 @test "names: a claim that a log has left behind does not stop its own call with --store" {

@@ -61,9 +61,9 @@ has()
 
 back_up()
 {
-	dcount next -t 60s invoice
+	dcount next --store-timeout 60s invoice
 	case $any_store_kind in
-	paxosd) paxosctl snapshot -t 60s backup ;;
+	paxosd) paxosctl snapshot --store-timeout 60s backup ;;
 	postgres) "$POSTGRES_BIN/pg_dump" -d "$STORE" -n holdfast >backup ;;
 	esac
 }
@@ -81,7 +81,7 @@ restore()
 	postgres) postgres_reset && postgres_psql "$STORE" -f backup ;;
 	redis) redis_cli primary flushdb ;;
 	esac
-	run -69 dcount next -t 60s invoice
+	run -69 dcount next --store-timeout 60s invoice
 }
 
 # expect STATUS VERB ARGUMENT...: run tpc-coord with --store.
@@ -132,7 +132,7 @@ check_names()
 	tpc-coord commit --log B "$(tpc-coord begin --log B plan)"
 	expect 0 run --log C plan
 	expect 0 run --log C --id stored --dry-run plan
-	paxosctl accept-loss -t 60s
+	paxosctl accept-loss --store-timeout 60s
 	tpc-coord begin --log B --id served plan
 	tpc-coord commit --log B served
 	tpc-coord run --log C --id new plan
@@ -159,8 +159,8 @@ tear()
 
 	crash_before 'COMMIT PREPARED' torn
 	rm -r A
-	key=$(paxosctl get -t 60s --prefix --keys-only holdfast/tpc/decided/ | grep torn)
-	paxosctl del -t 60s "$key"
+	key=$(paxosctl get --store-timeout 60s --prefix --keys-only holdfast/tpc/decided/ | grep torn)
+	paxosctl del --store-timeout 60s "$key"
 	back_up
 	pg "commit prepared '$(prepared | head -n 1)'"
 }
@@ -177,7 +177,7 @@ check_recovery()
 	assert_stderr_has "$hint"
 	has 1 0 1
 	$hint
-	paxosctl accept-loss -t 60s
+	paxosctl accept-loss --store-timeout 60s
 	expect 0 recover --log B
 	expect 0 run --log B --id torn plan
 	has 1 1 0
@@ -223,8 +223,8 @@ check_recovery()
 	any_store_start paxosd
 	crash_before 'COMMIT PREPARED' stored lost
 	crash_before 'COMMIT PREPARED' logged
-	key=$(paxosctl get -t 60s --prefix --keys-only holdfast/tpc/decided/ | grep logged)
-	paxosctl del -t 60s "$key"
+	key=$(paxosctl get --store-timeout 60s --prefix --keys-only holdfast/tpc/decided/ | grep logged)
+	paxosctl del --store-timeout 60s "$key"
 	back_up
 	HOLDFAST_STORE=local: tpc-coord recover --log A
 	restore
@@ -241,7 +241,7 @@ check_recovery()
 	back_up
 	restore
 	expect 120 recover --log B
-	paxosctl accept-loss -t 60s
+	paxosctl accept-loss --store-timeout 60s
 	expect 0 recover --log B
 	assert_output_is $'early\taborted\t-'
 }
@@ -270,7 +270,7 @@ check_write_back()
 	run_tool tpc-coord recover --log A
 	assert_status 0
 	[[ $stderr != *'written back'* ]]
-	paxosctl accept-loss -t 60s
+	paxosctl accept-loss --store-timeout 60s
 	for name in retried moved stored; do
 		expect 0 run --log B --id "$name" plan
 		expect 0 outcome "$name"
@@ -311,7 +311,7 @@ check_write_back()
 	assert_status 0
 	assert_stderr_has 'written back to the store: 1'
 	expect 0 outcome archived
-	run -1 paxosctl get -t 60s --prefix holdfast/tpc/participant/
+	run -1 paxosctl get --store-timeout 60s --prefix holdfast/tpc/participant/
 
 	truncate -s 0 A/0/archive.*
 	run_tool tpc-coord recover --log A
@@ -332,7 +332,7 @@ check_write_back()
 	restore
 	expect 120 recover --log A
 	assert_stderr_has 'written back to the store: 1'
-	paxosctl accept-loss -t 60s
+	paxosctl accept-loss --store-timeout 60s
 	expect 122 run --log B --id waiting plan
 	expect 120 outcome waiting
 	has 1 0 1
@@ -350,7 +350,7 @@ check_write_back()
 	rm "$XDG_CONFIG_HOME/holdfast/tpc-coord-participants.conf"
 	restore
 	tpc-coord recover --log A
-	paxosctl accept-loss -t 60s
+	paxosctl accept-loss --store-timeout 60s
 	run -122 tpc-coord run --log B --id logged plan
 	any_store_kill
 	run_tool tpc-coord recover --log A
@@ -375,7 +375,7 @@ check_write_back()
 
 	allow_participants "pg:host=$PWD/down"
 	expect 75 recover --log B
-	paxosctl accept-loss -t 60s
+	paxosctl accept-loss --store-timeout 60s
 	expect 0 recover --log B
 }
 

@@ -60,7 +60,7 @@ def require(condition, text):
 
 
 def query(tool, verb, *arguments):
-    result = subprocess.run([tool, verb, "-j", "-t", "60s", *arguments], check=True,
+    result = subprocess.run([tool, verb, "-j", "--store-timeout", "60s", *arguments], check=True,
                             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)
     return [json.loads(line) for line in result.stdout.splitlines()]
 
@@ -194,7 +194,7 @@ class Batch:
 
     def revoke_lease(self, item):
         key, = query("paxosctl", "get", f"holdfast/once-run/{self.prefix}/{item}")
-        subprocess.run(["paxosctl", "lease", "revoke", "-t", "60s", str(key["lease"])],
+        subprocess.run(["paxosctl", "lease", "revoke", "--store-timeout", "60s", str(key["lease"])],
                        check=True, stdout=sys.stderr)
 
     def expire_claims(self):
