@@ -145,9 +145,9 @@ static enum exit_code refuse_changed_input(struct once_call *call)
 				 "here-document (%s, %s ago)",
 				 call->run.key, r->where, age),
 			"move a producer into -c, as in -c 'PRODUCER | COMMAND', so that its "
-			"failure counts; if the command needs no input, add </dev/null; only if "
-			"the work is the same, add --diverge STDIN=; to run it again, choose "
-			"another key, or first run: %s",
+			"failure counts; if the command needs no input, add </dev/null; only to "
+			"keep the first result, add --diverge STDIN=; to run the command again, "
+			"also with -c, choose another key, or first run: %s",
 			hint_for_verb(&call->run, "forget", RUNBOOK_SCRIPT));
 		return EXIT_KEY_REUSED;
 	}

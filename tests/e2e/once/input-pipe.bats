@@ -36,6 +36,7 @@ idle()
 	run_tool once r -c 'cat >backup' < <(cat rows)
 	assert_status 122
 	assert_stderr_has 'hint: move a producer into -c'
+	assert_stderr_has 'only to keep the first result, add --diverge STDIN='
 	follow 0 forget
 	once r -c 'cat >backup' < <(cat rows)
 	cmp backup rows
