@@ -61,7 +61,7 @@ bool signal_witness_await(struct signal_witness *w, int number, void (*read_sign
 {
 	if (w == nullptr || !is_termination(number))
 		return false;
-	/* A loop that repeats its signal until the wrapper exits must not keep the wrapper waiting. */
+	/* A loop that repeats its signal until the wrapper exits must not keep it waiting. */
 	if (is_recent(w->last_awaited_ms[number]))
 		return signal_witness_has_seen(w, number);
 	w->last_awaited_ms[number] = clock_now_ms();

@@ -31,7 +31,9 @@ typedef enum exit_code input_fn(void *arg, struct span *records, size_t count, u
 
 /*
  * Pass all records of a file to fn, and flush out whenever the input pauses. Return the first
- * failure of fn, or log an error and return EXIT_MALFORMED for undecodable text, an overlong record, an unclosed quote or lines in place of NUL-terminated records, or EXIT_IO for a read error. If out cannot be flushed, stop early but return EXIT_YES; out keeps the error.
+ * failure of fn, or log an error and return EXIT_MALFORMED for undecodable text, an overlong
+ * record, an unclosed quote or lines in place of NUL-terminated records, or EXIT_IO for a read
+ * error. If out cannot be flushed, stop early but return EXIT_YES; out keeps the error.
  *
  * A path of NULL or "-" means standard input. A file that cannot be opened gives exit_from_errno.
  */

@@ -95,7 +95,8 @@ static bool check_separator(struct key_reader *reader, const struct span *record
 			LOG_TEXT("input line %llu: it has no %s, which separates the fields",
 				 (unsigned long long)(first_line + i),
 				 separator == '\t' ? "tab" : LOG_TEXT("'%c'", separator)),
-			"name the separator with -t, as in -t , or -t '|' (default: tab); to hash whole lines, omit -k");
+			"name the separator with -t, as in -t , or -t '|' (default: tab); "
+			"to hash whole lines, omit -k");
 		return false;
 	}
 	return true;

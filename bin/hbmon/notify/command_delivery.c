@@ -48,7 +48,7 @@ static bool on_output(void *arg, int, struct span piece)
 	return true;
 }
 
-/* Return the last OUTPUT_BYTES of the output, masked, with spaces in place of control characters. */
+/* Return the last OUTPUT_BYTES of the output, masked, with spaces for control characters. */
 static struct span shown_output(struct output_capture *output)
 {
 	credentials_mask_log(output);

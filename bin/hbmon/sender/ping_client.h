@@ -40,7 +40,7 @@ void ping_client_finish(struct ping_client *c, uint8_t status, struct span outpu
 /* Return whether the end has been reported, or has been given up. */
 bool ping_client_is_done(const struct ping_client *c);
 
-/* After ping_client_finish, allow at most five more seconds, because hbmon has been told to stop. */
+/* After ping_client_finish, allow at most five more seconds, because hbmon must stop. */
 void ping_client_hurry(struct ping_client *c);
 
 /* Warn if a report has not been delivered, and free the client. */

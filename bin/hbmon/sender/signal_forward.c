@@ -80,8 +80,8 @@ static void catch_signal(struct signal_forward *f, int number)
 	received.loop_handler = action.sa_handler;
 	action.sa_sigaction = on_signal;
 	action.sa_flags |= SA_SIGINFO;
-	sigfillset(
-		&action.sa_mask); /* a later signal must not overtake one that awaits the witness */
+	/* A later signal must not overtake one that awaits the witness. */
+	sigfillset(&action.sa_mask);
 	(void)sigaction(number, &action, NULL);
 }
 

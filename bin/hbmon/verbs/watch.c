@@ -748,7 +748,7 @@ const struct opt_verb watch_verb = {
 	.groups = option_groups,
 	.config = &config,
 	.run = run,
-	.example =
-		"mkdir -p state\n"
-		"hbmon watch --state state --hook 'echo \"$HBMON_NAME is $HBMON_STATE\" >>changes'\n",
+	.example = "mkdir -p state\n"
+		   "hbmon watch --state state "
+		   "--hook 'echo \"$HBMON_NAME is $HBMON_STATE\" >>changes'\n",
 };

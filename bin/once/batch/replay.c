@@ -77,7 +77,7 @@ static bool has_foreign_file(const struct batch_survey *s, const struct output_d
 		if (item->state != ITEM_NEW && item->state != ITEM_FAILED)
 			continue;
 		if (assumption_is_given(&s->template->call->run))
-			continue; /* no item runs, and the file may be the output of a lost result */
+			continue; /* no item runs, and the file may belong to a lost result */
 		if (item->state == ITEM_FAILED && output_dir_is_marked(directory, item->text))
 			continue; /* its rerun after a crash has failed */
 		path = output_dir_path(directory, item->text, &s->template->call->run.texts);

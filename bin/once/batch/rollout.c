@@ -54,7 +54,7 @@ struct batch_item *rollout_next(struct rollout *r, uint64_t now_ms)
 void rollout_note(struct rollout *r, const struct batch_item *item,
 		  const struct request_record *record, uint64_t now_ms)
 {
-	/* A record that still counts as running after a failure, as before a retry, has a status. */
+	/* After a failure, as before a retry, a record can count as running but has a status. */
 	const bool is_first_attempt =
 		item->state == ITEM_RUNNING && record->attempt <= 1 && record->code == 0;
 

@@ -318,7 +318,7 @@ static void read_signals(void *arg)
  */
 static bool has_own_signal(const struct parent *p, const struct descendant *process)
 {
-	/* The command's trap may have taken long since then. A deadline is a new request, though. */
+	/* The command's trap may have taken long since then, but a deadline is a new request. */
 	const int earlier_signal = p->page->has_expired ? 0 : p->shared_signal;
 
 	if (!p->channels->config.is_lasting && process->group != (uint64_t)getpgrp())

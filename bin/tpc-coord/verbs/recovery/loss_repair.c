@@ -31,7 +31,7 @@ struct repair {
 };
 
 /*
- * Set *is_committed_out to whether the transaction that has the name of t in the store is committed.
+ * Set *is_committed_out to whether the holder of t's name in the store is committed.
  * If it is undecided, decide it first, because an operator cannot reach it once it has no name.
  */
 static enum store_result settle_holder(struct repair *r, const struct txn_entry *t,
@@ -238,7 +238,7 @@ enum exit_code loss_repair_run(const struct recover_pass *pass)
 
 	if (pass->store != NULL)
 		return repair_store(pass, pass->store);
-	/* A host claims its names in the configured store even if it has no list of participants. */
+	/* A host claims its names in the configured store even without a list of participants. */
 	if (name_claim_find_store(&url, &err) < 0)
 		log_warning_cause(&err, "cannot check whether the store has lost writes");
 	else if (url != NULL)
