@@ -3,8 +3,6 @@
  */
 #include "bin/hashring/keys/keys.h"
 
-#include <string.h>
-
 #include "base/buf.h"
 #include "base/limit.h"
 #include "base/mem.h"
@@ -91,12 +89,11 @@ static bool check_separator(struct key_reader *reader, const struct span *record
 		reader->has_checked_separator = true;
 		if (span_find(records[i], separator) < records[i].len)
 			break;
-		log_error_hint(
-			LOG_TEXT("input line %llu: it has no %s, which separates the fields",
-				 (unsigned long long)(first_line + i),
-				 separator == '\t' ? "tab" : LOG_TEXT("'%c'", separator)),
-			"name the separator with -t, as in -t , or -t '|' (default: tab); "
-			"to hash whole lines, omit -k");
+		log_error_hint(LOG_TEXT("input line %llu: it has no %s, which separates the fields",
+					(unsigned long long)(first_line + i),
+					separator == '\t' ? "tab" : LOG_TEXT("'%c'", separator)),
+			       "name the separator with -t, as in -t , or -t '|' (default: tab); "
+			       "to hash whole lines, omit -k");
 		return false;
 	}
 	return true;
