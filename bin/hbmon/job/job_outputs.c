@@ -85,33 +85,20 @@ static struct job_runs *put(struct job_outputs *o, struct span name, uint64_t ru
 	return job;
 }
 
-/* Return the text of a run, or NULL. */
-static const char *find_text(const struct job_outputs *o, struct span job, uint64_t run)
+struct span job_outputs_find(const struct job_outputs *o, struct span job, uint64_t run)
 {
 	const struct tree_node *node = tree_find(&o->jobs, job);
 	const struct job_runs *known = node == NULL ? NULL : node->value;
 	const size_t index = known == NULL ? JOB_RUNS_KEPT : index_of(known, run);
 
-	return index == JOB_RUNS_KEPT ? NULL : known->runs[index].text;
-}
-
-bool job_outputs_has(const struct job_outputs *o, struct span job, uint64_t run)
-{
-	return find_text(o, job, run) != NULL;
-}
-
-struct span job_outputs_find(const struct job_outputs *o, struct span job, uint64_t run)
-{
-	const char *text = find_text(o, job, run);
-
-	return span_str(text == NULL ? "" : text);
+	return index == JOB_RUNS_KEPT ? span_of(NULL, 0) : span_str(known->runs[index].text);
 }
 
 void job_outputs_add(struct job_outputs *o, struct span job, uint64_t run, struct span text)
 {
-	const char *known = find_text(o, job, run);
+	const struct span known = job_outputs_find(o, job, run);
 
-	if (known == NULL || (known[0] == '\0' && text.len > 0))
+	if (known.data == NULL || (known.len == 0 && text.len > 0))
 		put(o, job, run, text)->is_saved = false;
 }
 

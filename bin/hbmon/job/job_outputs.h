@@ -26,10 +26,7 @@ void job_outputs_free(struct job_outputs *o);
 /* Add the escaped output of a job's run, which may be empty, unless it is known. It is copied. */
 void job_outputs_add(struct job_outputs *o, struct span job, uint64_t run, struct span text);
 
-/* Return whether the output of a run is known, even if it is empty. */
-bool job_outputs_has(const struct job_outputs *o, struct span job, uint64_t run);
-
-/* Return the escaped output of a run, or an empty span. It is valid until the next change. */
+/* Return a run's escaped output, valid until the next change. Its data is NULL if unknown. */
 struct span job_outputs_find(const struct job_outputs *o, struct span job, uint64_t run);
 
 /* Forget the jobs for which is_wanted returns false. */

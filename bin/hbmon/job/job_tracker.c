@@ -791,12 +791,8 @@ bool job_tracker_details(const struct job_tracker *j, struct span name, struct j
 	qsort(runs, v.all.history.count, sizeof(runs[0]), compare_newest_first);
 	out->run_count = num_min(v.all.history.count, JOB_RUNS_KEPT);
 	for (size_t i = 0; i < out->run_count; i++)
-		out->runs[i] = (struct job_run_details){
-			.run = runs[i],
-			.output = job_outputs_find(j->outputs, name, runs[i].id),
-			.is_output_lost = runs[i].phase == JOB_ENDED &&
-					  !job_outputs_has(j->outputs, name, runs[i].id),
-		};
+		out->runs[i] = (struct job_run_details){ runs[i], job_outputs_find(j->outputs, name,
+										   runs[i].id) };
 	return true;
 }
 

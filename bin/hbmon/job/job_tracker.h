@@ -107,8 +107,7 @@ void job_tracker_subscribe(struct job_tracker *j, loop_fn *on_durable, void *arg
 
 struct job_run_details {
 	struct job_run run;
-	struct span output; /* escaped; empty if it is not known */
-	bool is_output_lost; /* the run has ended, and may have printed something */
+	struct span output; /* escaped; its data is NULL if it is not known */
 };
 
 /* What the status page and the metrics show about a job. */

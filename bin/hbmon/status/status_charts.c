@@ -69,7 +69,7 @@ static void add_run(const struct status_view *v, const struct job_run_details *d
 						 .cause = event_cause_text(cause, cause_text) });
 	else
 		buf_add_str(out, run_words(run, is_success));
-	if (d->is_output_lost)
+	if (run->phase == JOB_ENDED && d->output.data == NULL)
 		buf_add_str(out, DOT "any output was lost");
 	buf_addf(out,
 		 "</p></div><svg class=bar aria-hidden=true>"
