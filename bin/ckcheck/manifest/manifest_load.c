@@ -7,7 +7,6 @@
 #include "os/log.h"
 #include "bin/ckcheck/manifest/entry_reader.h"
 #include "bin/ckcheck/manifest/tally.h"
-#include "bin/ckcheck/manifest/verify_count.h"
 #include "bin/ckcheck/scan/chdir.h"
 
 #include "base/banned.h"

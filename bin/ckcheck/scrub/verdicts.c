@@ -15,7 +15,6 @@
  */
 #include "bin/ckcheck/scrub/verdicts.h"
 
-#include "base/num.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "bin/ckcheck/check/verify.h"

@@ -8,8 +8,6 @@
  */
 #include "bin/hbmon/probe/probe_mysql.h"
 
-#include <string.h>
-
 #include "base/mem.h"
 #include "base/num.h"
 #include "net/sql/sql_dial.h"

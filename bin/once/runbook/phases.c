@@ -10,7 +10,6 @@
  */
 #include <stdio.h>
 
-#include "base/assert.h"
 #include "base/num.h"
 #include "client/store_loss.h"
 #include "os/cancel.h"
