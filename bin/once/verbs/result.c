@@ -292,7 +292,8 @@ enum exit_code result_report(struct once_call *call, enum exit_code code, struct
 	case ONCE_RAN:
 		/*
 		 * is_confirmed means that --assume-done names the work, or that the probe of
-		 * --on-crash has found it done. Its output is lost, which matters if the caller needs it as data.
+		 * --on-crash has found it done. Its output is lost, which matters if the caller
+		 * needs it as data.
 		 */
 		if (call->is_confirmed && code == EXIT_YES && !call->is_quiet)
 			log_error("%s: not run again: recorded as done%s", run->key,
