@@ -341,8 +341,8 @@ static int find_identity(struct run_context *r, const char *operand, struct buf 
 	char *default_key;
 	int error;
 
-	if (has_scheme(c->key_file) || has_scheme(name)) /* the messages below would print it */
-		return err_set_hinted(err, -EINVAL, "a URL is neither a key file nor a job name",
+	if (has_scheme(c->key_file)) /* the messages below would print it */
+		return err_set_hinted(err, -EINVAL, "a URL is not a key file",
 				      "to report to a ping URL, write --to URL");
 	default_key = needs_default_key ? key_files_locate_job(operand, &s->missing_key) : NULL;
 	error = key_files_find_sender(needs_default_key ? default_key : c->key_file, name, key,
@@ -386,6 +386,7 @@ static int find_monitors(struct run_context *r, struct err *err)
 static bool is_usage_valid(const struct run_config *c, struct opt_operands operands)
 {
 	bool has_name_operand = operands.dashes_at == 1;
+	const char *name = has_name_operand ? operands.items[0] : c->name;
 
 	if (operands.dashes_at > 1)
 		log_error("missing -- before the command");
@@ -393,6 +394,9 @@ static bool is_usage_valid(const struct run_config *c, struct opt_operands opera
 		log_error("missing command after --");
 	else if (has_name_operand && c->name != NULL)
 		log_error("the job is named twice, by --name and before --");
+	else if (has_scheme(name) && !wants_ping_url(c, operands))
+		log_error_hint("a URL is not a job name",
+			       "to report to a ping URL, write hbmon run --to URL -- COMMAND");
 	else if (!has_name_operand && c->name == NULL && c->key_file == NULL &&
 		 !wants_ping_url(c, operands))
 		log_error_hint("the job needs a name", "write hbmon run NAME -- COMMAND");

@@ -122,13 +122,23 @@ warns()
 	for file in '' - public two empty "http://$server/s3cret"; do
 		warns 'the job is not monitored: --to-file' --to-file "$file"
 	done
-	warns 'write --to URL' "http://$server/s3cret"
 	warns 'write --to URL' -k "http://$server/s3cret"
-	make_key key
-	(umask 077 && hbmon key -k key backup >backup.key)
-	warns 'write --to URL' -k backup.key "http://$server/s3cret"
 	echo "monitor = http://$server/s3cret" >holdfast.conf
 	XDG_CONFIG_HOME=$PWD warns 'a ping URL belongs to one job' backup
+}
+
+@test "hbmon run: a URL in place of the job's name is refused, without printing it" {
+	local url words
+
+	url=http://127.0.0.1:$(free_port)/s3cret
+	make_key key
+	for words in "$url" "--name $url" "-k key $url"; do
+		# shellcheck disable=SC2086 # several words
+		run -64 hbmon run --spool spool $words -- touch ran
+		assert_output_has 'write hbmon run --to URL -- COMMAND'
+		[[ $output != *s3cret* ]]
+		[ ! -e ran ]
+	done
 }
 
 @test "hbmon send: refuses a ping URL without printing it" {

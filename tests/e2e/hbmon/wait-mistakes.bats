@@ -18,6 +18,17 @@ load ../../lib/hbmon
 	hbmon wait --listen "$monitor" tcp:db:1
 }
 
+@test "hbmon: --wait forever is answered with the longest wait" {
+	for option in --wait -w; do
+		run -64 hbmon wait "$option" forever --probe exec:true app
+		assert_output_has '-t 0 to wait forever'
+		run -64 hbmon until "$option" forever -- true
+		assert_output_has '--wait 365d'
+	done
+	hbmon wait -t 0 --probe exec:true app
+	hbmon until --wait 365d -- true
+}
+
 @test "hbmon: a wait names a shell function that is not exported" {
 	is_ready() { echo ready; }
 
