@@ -134,6 +134,8 @@ static bool is_made_from_manifest(const struct manifest_edit *edit, const struct
 		return false;
 	if (recorded->mtime_ns == copy.mtime_ns)
 		return true;
+	if (edit->history.updated_s == 0 && edit->history.may_lack_lines != 0)
+		return false; /* this state has never had the copy's records */
 	if ((int64_t)recorded->mtime_ns < (int64_t)copy.mtime_ns)
 		return false; /* the manifest and the state may both be old versions */
 	return recorded->size == copy.size && !source->is_damaged; /* it may have lost the strays */
@@ -185,7 +187,7 @@ enum exit_code manifest_copy_load(struct manifest_copy *copy, struct manifest_ed
 	}
 	/* Before the first update, the tree may have received newer manifests from elsewhere. */
 	if (!is_maintained && edit->has_state_header)
-		copy->needs_record = true;
+		copy->needs_record = edit->history.may_lack_lines == 0;
 	if (!copy->needs_record || edit->stray_records > 0)
 		code = load_if_different(copy, edit, &file, config, source);
 	mem_free(backup_path);
@@ -242,13 +244,18 @@ bool manifest_copy_is_cut_off(const struct manifest_edit *edit, const struct sta
 	return is_cut_off;
 }
 
-void manifest_copy_hint(const struct manifest_edit *edit)
+bool manifest_copy_differs(const struct manifest_edit *edit)
 {
 	struct manifest_identity identity;
 
 	if (examine(edit, edit->copy).error < 0 || manifest_identity_at(edit->copy, &identity) < 0)
-		return;
-	if (identity.checksum != edit->identity.checksum)
+		return false;
+	return identity.checksum != edit->identity.checksum;
+}
+
+void manifest_copy_hint(const struct manifest_edit *edit)
+{
+	if (manifest_copy_differs(edit))
 		log_hint("correct the manifest, or restore it as the last update left it: cp "
 			 "--preserve=timestamps %s %s",
 			 HINT_PATH(edit->copy), HINT_PATH(edit->name));

@@ -37,6 +37,9 @@ void manifest_copy_release(struct manifest_copy *copy);
  */
 bool manifest_copy_is_cut_off(const struct manifest_edit *edit, const struct state_source *source);
 
+/* Return whether STATE.manifest can be read, and differs from the manifest. */
+bool manifest_copy_differs(const struct manifest_edit *edit);
+
 /* For a malformed manifest, log how to restore it from STATE.manifest, if that differs from it. */
 void manifest_copy_hint(const struct manifest_edit *edit);
 

@@ -14,6 +14,7 @@
 #include "collections/map.h"
 #include "bin/ckcheck/archive/known_failure.h"
 #include "bin/ckcheck/archive/manifest_copy.h"
+#include "bin/ckcheck/lines/line_verdict.h"
 #include "bin/ckcheck/scan/chdir.h"
 #include "bin/ckcheck/scan/walk.h"
 
@@ -53,12 +54,14 @@ static const struct manifest_edit_line *find_equal(const struct manifest_edit *l
 	return first;
 }
 
-/* Return whether the loaded entry contradicts the copy's. Both are given by their first lines. */
+/* Return whether the loaded entry must yield to the copy's. Both are given by their first lines. */
 static bool is_altered(const struct merge *m, const struct manifest_edit_line *old_first,
 		       const struct manifest_edit_line *loaded_first)
 {
 	const struct manifest_edit *copy = &m->copy.lines;
 
+	if (m->result->history.updated_s == 0 && line_verdict_has_failed(&m->loaded, loaded_first))
+		return false; /* a first update takes over a failure with its line */
 	for (const struct manifest_edit_line *loaded = loaded_first; loaded != NULL;
 	     loaded = manifest_edit_next(&m->loaded, loaded))
 		if (find_equal(copy, old_first, loaded) == NULL)

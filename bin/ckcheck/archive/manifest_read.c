@@ -90,6 +90,9 @@ static enum exit_code recover_lines(struct manifest_edit *edit, const struct ver
 	if (edit->history.updated_s == 0) {
 		const enum exit_code code = manifest_state_retire_failed(edit);
 
+		/* This may be an archive that has lost its state, so tell the next update. */
+		if (edit->mode == EDIT_STATE && !edit->has_state_header)
+			edit->history.may_lack_lines = manifest_copy_differs(edit);
 		if (code != EXIT_YES || edit->mode != EDIT_MANIFEST)
 			return code; /* here, the manifest is the only source of checksums */
 	}

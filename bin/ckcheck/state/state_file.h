@@ -74,7 +74,7 @@ struct archive_history {
 	uint32_t is_renewing; /* update --protect has saved changes, but has not renewed the sets */
 	uint32_t stops; /* bit set of enum stop_reason */
 	uint32_t base_mount_level; /* of the tree itself, along its absolute path (witness.h) */
-	uint32_t may_lack_lines; /* set only by releases that kept no STATE.manifest */
+	uint32_t may_lack_lines; /* 1 if the records were made without the lines of the copy */
 	uint32_t walks_base; /* 1 if an update has had the working directory as an operand */
 	uint64_t postponed_key, postponed_s; /* see update/postpone.h */
 	/* The other fields belong to recovery/recovery_record.h. */

@@ -191,6 +191,37 @@ make_archive()
 	done
 }
 
+@test "ckcheck update: lines come back although a scrub has replaced a lost state" {
+	local loss change
+
+	for loss in 'rm S.state' 'rot S.state 40'; do
+		for change in 'sed -i /6$/d S' 'sha256sum p/* >S'; do
+			make_archive
+			rot p/6
+			eval "$loss; $change"
+			ckcheck scrub -q S
+			ckcheck scrub -q S
+			run -1 --separate-stderr ckcheck update -q S p
+			assert_output_is $'FAILED\tp/6'
+			sort -k 2 S | cmp - old
+		done
+	done
+}
+
+@test "ckcheck update: an outdated STATE.manifest does not end a backup's failure" {
+	make_archive
+	rm S.state
+	touch -d 2021-01-01 S.state.manifest
+	echo edited >>p/6
+	sha256sum p/* | tee S >new
+	ckcheck scrub -q S
+	rot p/6
+	run -1 ckcheck scrub -q S
+	run -1 --separate-stderr ckcheck update -q S p
+	assert_output_is $'FAILED\tp/6'
+	cmp S new
+}
+
 @test "ckcheck update: an old manifest neither undoes an edit nor admits corruption" {
 	for restored in S 'S S.state' 'S S.state S.state.manifest'; do
 		for touch in : touch; do
