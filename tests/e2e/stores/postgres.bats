@@ -196,6 +196,36 @@ documented_grants()
 	paxosctl get -t 60s key
 }
 
+# Only the search for untrusted roles reads pg_roles.
+@test "postgres: the usual shared setup is trusted without a search, and no other is" {
+	local grant odd='"a=U/b,""c"'
+
+	paxosctl put -t 60s key value
+	postgres_sql "$(documented_grants); CREATE ROLE $odd; REVOKE SELECT ON pg_roles FROM PUBLIC"
+	paxosctl put -t 60s key value
+	paxosctl put -s "$GUEST" -t 60s key value
+	postgres_sql 'GRANT SELECT ON pg_roles TO PUBLIC'
+	for grant in {CREATE,ALL}' ON SCHEMA holdfast' {TRIGGER,ALL}' ON holdfast.leases'; do
+		for role in PUBLIC "$odd" "$odd WITH GRANT OPTION"; do
+			postgres_sql "GRANT $grant TO $role"
+			run_tool paxosctl get -s "$GUEST" -t 60s key
+			assert_fails 77 'not trusted'
+			postgres_sql "REVOKE $grant FROM ${role% WITH *}"
+		done
+	done
+	postgres_sql "ALTER SCHEMA holdfast OWNER TO $odd"
+	run_tool paxosctl get -s "$GUEST" -t 60s key
+	assert_fails 77 "not trusted: $odd owns it"
+}
+
+@test "postgres: a privilege that is granted during a connection stops its next request" {
+	paxosctl put -t 60s key value
+	postgres_sql "$(documented_grants)"
+	run_tool once -s "$GUEST" --store-timeout 60s --no-sync job -- "$POSTGRES_BIN/psql" -Xq \
+		-d "$STORE" -c 'GRANT CREATE ON SCHEMA holdfast TO PUBLIC'
+	assert_stderr_has 'not trusted: PUBLIC has the CREATE privilege'
+}
+
 @test "postgres: an administrator who is no superuser can set up the store for several roles" {
 	postgres_sql 'CREATE ROLE admin LOGIN CREATEROLE; GRANT CREATE ON DATABASE app TO admin;
 		GRANT app TO admin; CREATE ROLE other LOGIN'
