@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "cli/wait_notice.h"
+#include "client/store_loss.h"
 #include "os/cancel.h"
 #include "os/clock.h"
 #include "os/fd.h"
@@ -35,6 +36,7 @@ enum {
 	SHORT_COMMAND_MS = 5,
 	ROUND_PAUSE_MS = 20, /* between reads of the items that run elsewhere; it doubles */
 	ROUND_PAUSE_MS_MAX = 1000,
+	ITEMS_AFTER_WITHDRAWAL = 32, /* that are not claimed as successors */
 	FDS_PER_JOB = 3, /* the socket of its place, and the two files of its spool */
 	FDS_OF_BATCH = 24 /* for the standard streams, the store, the signals and the flush */
 };
@@ -70,6 +72,7 @@ struct batch_loop {
 	uint64_t failure_streak;
 	enum round round;
 	size_t position; /* of the next item to consider in this round */
+	size_t successor_position; /* no earlier item becomes a successor */
 	uint64_t next_round_ms, round_pause_ms, wait_start_ms;
 	struct wait_notice notice;
 };
@@ -77,41 +80,6 @@ struct batch_loop {
 static void wake_at(struct batch_loop *l, uint64_t time_ms)
 {
 	l->due_ms = num_min(l->due_ms, time_ms);
-}
-
-/* --- Requests. */
-
-/* Let jobs make their requests together, and go on. Return false if none had a request. */
-static bool send_group(struct batch_loop *l)
-{
-	struct item_job *const end = l->jobs + l->batch->job_count;
-	struct request_group group;
-	size_t count = 0;
-
-	for (struct item_job *job = l->jobs; job < end; job++)
-		count += job_has_request(job) ? 1 : 0;
-	if (count == 0)
-		return false;
-	request_group_init(&group, l->call->run.store);
-	for (struct item_job *job = l->jobs; job < end && !request_group_is_full(&group); job++)
-		if (job_has_request(job))
-			job_offer_request(job, count > 1 ? &group : NULL);
-	request_group_send(&group);
-	/* Results come first: a store that is recovering accepts them, but refuses new claims. */
-	for (struct item_job *job = l->jobs; job < end; job++)
-		if (job->state == JOB_STORING)
-			job_advance(job);
-	for (struct item_job *job = l->jobs; job < end; job++)
-		if (job->state == JOB_READING || job->state == JOB_CLAIMING)
-			job_advance(job);
-	return true;
-}
-
-/* On a crowded host, starting the commands of several groups can take longer than the lease. */
-static void send_requests(struct batch_loop *l)
-{
-	while (send_group(l))
-		wake_at(l, batch_session_renew(&l->pool.session));
 }
 
 /* --- Choosing items. */
@@ -150,11 +118,12 @@ static bool is_in_round(const struct batch_item *item, enum round round)
 	return round == ROUND_ELSEWHERE || item->state != ITEM_RUNNING;
 }
 
-static struct batch_item *next_in_round(struct batch_loop *l)
+static struct batch_item *next_in_round(struct batch_loop *l, bool may_end_round)
 {
 	struct item_list *list = l->batch->survey.list;
 
-	while (l->batch->due_count > 0 && (l->position < list->count || begin_round(l))) {
+	while (l->batch->due_count > 0 &&
+	       (l->position < list->count || (may_end_round && begin_round(l)))) {
 		struct batch_item *item = &list->items[l->position++];
 
 		if (item->is_due && is_in_round(item, l->round))
@@ -169,7 +138,7 @@ static struct batch_item *next_item(struct batch_loop *l)
 	struct batch_item *item;
 
 	if (!l->pool.holds_new_items)
-		return next_in_round(l);
+		return next_in_round(l, /* may_end_round */ true);
 	item = rollout_next(&l->rollout, clock_now_ms());
 	if (l->rollout.next_pass_ms != 0)
 		wake_at(l, l->rollout.next_pass_ms);
@@ -199,6 +168,16 @@ static void stop_rollout(struct batch_loop *l)
 	l->pool.is_stopping = true;
 }
 
+/* Take an item from the list, or return it. A new item then keeps its position. */
+static void set_due(struct batch_loop *l, struct batch_item *item, bool is_due)
+{
+	l->batch->due_count -= item->is_due ? 1 : 0;
+	l->batch->due_count += is_due ? 1 : 0;
+	item->is_due = is_due;
+	if (is_due && item->state == ITEM_NEW && l->round == ROUND_NEW)
+		l->position = num_min(l->position, (size_t)(item - l->batch->survey.list->items));
+}
+
 /* Count the outcome of a job that is over, and free the job. */
 static void collect(struct batch_loop *l, struct item_job *job)
 {
@@ -207,15 +186,11 @@ static void collect(struct batch_loop *l, struct item_job *job)
 	const bool is_done = item->state == ITEM_DONE;
 	bool is_awaited;
 
-	item->is_due = !job->has_run && job->is_item_open;
+	set_due(l, item, !job->has_run && job->is_item_open);
 	rollout_note(&l->rollout, item, &job->call.run.record, clock_now_ms());
 	is_awaited = l->round == ROUND_ELSEWHERE || rollout_awaits(&l->rollout, item);
 	if (item->state == ITEM_RUNNING && is_awaited && has_wait_expired(l))
-		item->is_due = false;
-	b->due_count += item->is_due ? 1 : 0;
-	/* A new item that a rollout has held back keeps its position. */
-	if (item->is_due && item->state == ITEM_NEW && l->round == ROUND_NEW)
-		l->position = num_min(l->position, (size_t)(item - b->survey.list->items));
+		set_due(l, item, false);
 	if (job->has_run && is_done) {
 		b->done_count++;
 		l->failure_streak = 0;
@@ -231,6 +206,11 @@ static void collect(struct batch_loop *l, struct item_job *job)
 	job_end(job);
 }
 
+static bool may_take_items(const struct batch_loop *l)
+{
+	return !l->pool.is_stopping && l->pool.printer == NULL && cancel_pending_signal() == 0;
+}
+
 /* Give an item to each free job, unless the batch is waiting for a reader or for the store. */
 static void fill_jobs(struct batch_loop *l)
 {
@@ -239,9 +219,9 @@ static void fill_jobs(struct batch_loop *l)
 	for (struct item_job *job = l->jobs; job < l->jobs + l->batch->job_count; job++) {
 		struct batch_item *item;
 
-		if (job->state != JOB_FREE)
+		if (job->state != JOB_FREE || job->successor.item != nullptr)
 			continue;
-		if (pool->is_stopping || pool->printer != NULL || cancel_pending_signal() != 0)
+		if (!may_take_items(l))
 			return;
 		if (clock_now_ms() < pool->session.retry_ms) {
 			wake_at(l, pool->session.retry_ms);
@@ -250,8 +230,7 @@ static void fill_jobs(struct batch_loop *l)
 		item = next_item(l);
 		if (item == NULL)
 			return;
-		item->is_due = false;
-		l->batch->due_count--;
+		set_due(l, item, false);
 		job_begin(job, item,
 			  /* takes_only_new */ l->round == ROUND_NEW && !pool->holds_new_items);
 		job_advance(job);
@@ -278,6 +257,112 @@ static void pass_turn(struct batch_loop *l)
 		rollout_recheck(&l->rollout);
 	l->pool.next_start_ms = 0;
 	next->has_turn = true;
+}
+
+/* --- Successors. */
+
+/* Return whether the request of a job should claim its successor, if a new item is left. */
+static bool wants_successor(const struct batch_loop *l, const struct item_job *job)
+{
+	const struct item_list *list = l->batch->survey.list;
+
+	if (!job_has_success(job) || l->round != ROUND_NEW || l->batch->due_count == 0)
+		return false;
+	if (l->pool.delay_ms > 0)
+		return false; /* the delay comes before the claim */
+	if (l->pool.is_rollout && list->state_counts[ITEM_RUNNING] > 0)
+		return false; /* those items must be read again first */
+	if (l->pool.session.lease.id == 0 || store_loss_is_pending(l->call->run.store))
+		return false;
+	return l->position >= l->successor_position && !l->pool.holds_new_items &&
+	       may_take_items(l);
+}
+
+static void offer_successor(struct batch_loop *l, struct item_job *job, struct request_group *group)
+{
+	if (request_group_is_full(group))
+		return;
+	job->successor.item = next_in_round(l, /* may_end_round */ false);
+	if (job->successor.item == nullptr)
+		return;
+	set_due(l, job->successor.item, false);
+	successor_offer(&job->successor, l->batch->survey.template, &job->call,
+			&l->pool.session.lease, group);
+}
+
+/* Start the successor of a job whose result is settled, or else return it to the list. */
+static void settle_successor(struct batch_loop *l, struct item_job *job)
+{
+	struct item_successor *next = &job->successor;
+	enum exit_code code = EXIT_YES;
+
+	/* As in send_requests, many starts or withdrawals can take longer than the lease. */
+	wake_at(l, batch_session_renew(&l->pool.session));
+	if (job->state == JOB_FREE && !l->pool.holds_new_items && may_take_items(l) &&
+	    successor_may_start(next, &l->pool.session)) {
+		job_begin_successor(job);
+		job_advance(job);
+		return;
+	}
+	if (next->is_claimed) /* the cause may persist, as a slow reader does */
+		l->successor_position = l->position + ITEMS_AFTER_WITHDRAWAL;
+	if (!successor_withdraw(next, &l->pool.session, &code))
+		return;
+	if (code != EXIT_YES)
+		job_pool_fail(&l->pool, code);
+	set_due(l, next->item, true);
+	once_run_release(&next->call.run);
+	next->item = nullptr;
+}
+
+static bool has_successor(const struct batch_loop *l)
+{
+	for (size_t i = 0; i < l->batch->job_count; i++)
+		if (l->jobs[i].successor.item != nullptr)
+			return true;
+	return false;
+}
+
+/* --- Requests. */
+
+/* Let jobs make their requests together, and go on. Return false if none had a request. */
+static bool send_group(struct batch_loop *l)
+{
+	struct item_job *const end = l->jobs + l->batch->job_count;
+	struct request_group group;
+	size_t count = 0;
+
+	for (struct item_job *job = l->jobs; job < end; job++)
+		count += job_has_request(job) ? 1 : 0;
+	if (count == 0)
+		return false;
+	request_group_init(&group, l->call->run.store);
+	for (struct item_job *job = l->jobs; job < end && !request_group_is_full(&group); job++) {
+		bool carries_claim;
+
+		if (!job_has_request(job))
+			continue;
+		carries_claim = wants_successor(l, job);
+		job_offer_request(job, count > 1 || carries_claim ? &group : NULL);
+		if (carries_claim)
+			offer_successor(l, job, &group);
+	}
+	request_group_send(&group);
+	/* Results come first: a store that is recovering accepts them, but refuses new claims. */
+	for (struct item_job *job = l->jobs; job < end; job++)
+		if (job->state == JOB_STORING)
+			job_advance(job);
+	for (struct item_job *job = l->jobs; job < end; job++)
+		if (job->state == JOB_READING || job->state == JOB_CLAIMING)
+			job_advance(job);
+	return true;
+}
+
+/* On a crowded host, starting the commands of several groups can take longer than the lease. */
+static void send_requests(struct batch_loop *l)
+{
+	while (send_group(l))
+		wake_at(l, batch_session_renew(&l->pool.session));
 }
 
 /* --- The flush. */
@@ -455,12 +540,18 @@ static void advance_jobs(struct batch_loop *l)
 		if (job->state == JOB_OVER)
 			collect(l, job);
 	update_hold(l);
+	for (struct item_job *job = l->jobs; job < end; job++)
+		if (job->successor.item != nullptr && job->state != JOB_STORING)
+			settle_successor(l, job);
 }
 
 static void wake_for_jobs(struct batch_loop *l)
 {
-	for (const struct item_job *job = l->jobs; job < l->jobs + l->batch->job_count; job++)
+	for (const struct item_job *job = l->jobs; job < l->jobs + l->batch->job_count; job++) {
 		wake_at(l, job->state == JOB_OVER ? 0 : job->due_ms);
+		if (job->successor.item != nullptr)
+			wake_at(l, l->pool.session.retry_ms);
+	}
 	if (l->pool.printer == NULL && count_jobs(l, JOB_PRINTING) > 0)
 		wake_at(l, 0); /* its turn has come */
 }
@@ -473,6 +564,7 @@ static void run_loop(struct batch_loop *l)
 		const bool was_stopping = l->pool.is_stopping;
 		const bool was_holding = l->pool.holds_new_items;
 		size_t busy_count;
+		bool is_idle;
 
 		l->due_ms = batch_session_renew(&l->pool.session);
 		check_flush(l);
@@ -488,9 +580,10 @@ static void run_loop(struct batch_loop *l)
 		busy_count = b->job_count - count_jobs(l, JOB_FREE);
 		b->delayed_count = count_jobs(l, JOB_DELAYED);
 		b->running_count = busy_count - b->delayed_count;
-		if (busy_count == 0 && b->due_count > 0 && rollout_is_stuck(&l->rollout))
+		is_idle = busy_count == 0 && !has_successor(l);
+		if (is_idle && b->due_count > 0 && rollout_is_stuck(&l->rollout))
 			stop_rollout(l);
-		if (busy_count == 0 && (b->due_count == 0 || l->pool.is_stopping))
+		if (is_idle && (b->due_count == 0 || l->pool.is_stopping))
 			return;
 		show_activity(l);
 		wait_for_events(l);

@@ -36,31 +36,48 @@ void job_release(struct item_job *job)
 	spool_reset(&job->spool);
 }
 
-/* Stop the batch because of a failure that has been logged. */
-static void job_pool_fail(struct job_pool *pool, enum exit_code code)
+void job_pool_fail(struct job_pool *pool, enum exit_code code)
 {
 	if (pool->error == EXIT_YES)
 		pool->error = code;
 	pool->is_stopping = true;
 }
 
-void job_begin(struct item_job *job, struct batch_item *item, bool takes_only_new)
+/* Reset a job, and move an item's call into it. */
+static void take_item(struct item_job *job, struct batch_item *item, const struct once_call *call)
 {
-	struct job_pool *pool = job->pool;
 	struct once_command *c = &job->command;
 
 	*job = (struct item_job){
 		.state = JOB_READING,
 		.item = item,
-		.pool = pool,
+		.call = *call,
+		.pool = job->pool,
 		.spool = job->spool,
-		.takes_only_new = takes_only_new,
 		.place = job->place,
 	};
-	item_open_call(pool->survey->template, item, &job->call);
 	command_init_without_input(c, job->call.options, job->call.run.key);
 	c->key = job->call.run.key;
 	c->id = job->call.run.record.id;
+}
+
+void job_begin(struct item_job *job, struct batch_item *item, bool takes_only_new)
+{
+	struct once_call call;
+
+	item_open_call(job->pool->survey->template, item, &call);
+	take_item(job, item, &call);
+	job->takes_only_new = takes_only_new;
+}
+
+void job_begin_successor(struct item_job *job)
+{
+	const struct item_successor successor = job->successor;
+
+	take_item(job, successor.item, &successor.call);
+	job->state = JOB_CLAIMING;
+	job->lease = successor.lease;
+	job->is_new = job->is_item_open = job->is_answered = true;
 }
 
 void job_end(struct item_job *job)
@@ -408,6 +425,12 @@ static enum item_job_state store(struct item_job *job)
 static bool has_succeeded(const struct item_job *job)
 {
 	return !job->is_probing && outcome_of(job) == REQUEST_DONE;
+}
+
+bool job_has_success(const struct item_job *job)
+{
+	return job->state == JOB_STORING && job->outcome == REQUEST_DONE && !job->is_probing &&
+	       !claim_result_needs_lease(&job->call, job->outcome);
 }
 
 /* Update the item after the last attempt, and say how it has ended unless it is done. */

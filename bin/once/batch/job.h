@@ -9,7 +9,7 @@
 #include "client/recipes/request_group.h"
 #include "process/flush/flush.h"
 #include "bin/once/batch/place.h"
-#include "bin/once/batch/session.h"
+#include "bin/once/batch/successor.h"
 #include "bin/once/batch/survey.h"
 
 enum item_job_state {
@@ -62,6 +62,7 @@ struct item_job {
 	struct item_place
 		place; /* while JOB_RUNNING, call job_read_place if its socket is readable */
 	struct once_call call;
+	struct item_successor successor; /* set by the caller; it outlasts the job's item */
 	/* private */
 	struct job_pool *pool;
 	struct once_command command;
@@ -83,6 +84,15 @@ void job_release(struct item_job *job);
 
 /* Give an item to a free job. With takes_only_new, the job ends if the item has a record. */
 void job_begin(struct item_job *job, struct batch_item *item, bool takes_only_new);
+
+/* Let a free job start the command of its successor, for which successor_may_start holds. */
+void job_begin_successor(struct item_job *job);
+
+/* Return whether the job is about to store a success, with a request that can join a group. */
+bool job_has_success(const struct item_job *job);
+
+/* Stop the batch because of a failure that has been logged. */
+void job_pool_fail(struct job_pool *pool, enum exit_code code);
 
 /* Read from the job's place. The caller must read its signals before the next job_advance. */
 void job_read_place(struct item_job *job);

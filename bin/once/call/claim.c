@@ -173,15 +173,19 @@ enum store_result claim_store(struct once_call *call, const struct once_command 
 	return request_record_finish(&call->run.record, state, kept_s_of(call, state), is_ours);
 }
 
+bool claim_result_needs_lease(const struct once_call *call, enum request_state state)
+{
+	return kept_s_of(call, state) != 0 && kept_s_of(call, state) != REQUEST_FOREVER;
+}
+
 void claim_add_result(struct once_call *call, const struct once_command *command,
 		      enum request_state state, struct request_group *group, bool *is_stored)
 {
-	const uint64_t kept_s = kept_s_of(call, state);
-
-	if (kept_s != 0 && kept_s != REQUEST_FOREVER)
-		return; /* it needs a lease */
+	if (claim_result_needs_lease(call, state))
+		return;
 	set_result(call, command);
-	request_group_add_result(group, &call->run.record, state, kept_s, is_stored);
+	request_group_add_result(group, &call->run.record, state, kept_s_of(call, state),
+				 is_stored);
 }
 
 /* After steps or a crash, the key must stay bound to this command. */

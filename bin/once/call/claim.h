@@ -40,6 +40,9 @@ uint64_t claim_renew(struct once_call *call, struct lease *lease);
 enum store_result claim_store(struct once_call *call, const struct once_command *command,
 			      enum request_state state, bool *is_ours);
 
+/* Return whether that write needs a lease for the result, and so cannot join a group. */
+bool claim_result_needs_lease(const struct once_call *call, enum request_state state);
+
 /* Add that write to a group if possible. Unless that sets *is_stored, claim_store must follow. */
 void claim_add_result(struct once_call *call, const struct once_command *command,
 		      enum request_state state, struct request_group *group, bool *is_stored);

@@ -74,16 +74,44 @@ void request_group_add_read(struct request_group *g, struct request_record *r, b
 	end_member(g, m);
 }
 
-void request_group_add_claim(struct request_group *g, struct request_record *r,
-			     const struct lease *lease, bool *is_done)
+static void require_no_steps(struct request_group *g, struct request_member *m)
 {
-	struct request_member *m = begin_member(g, r, is_done);
+	const struct span prefix = buf_span(&m->record->steps_prefix);
+
+	if (prefix.len > 0)
+		kv_program_add_compare(
+			&g->program,
+			store_not_written_after(store_prefix(prefix, &m->steps_end), 0));
+}
+
+static void end_claim(struct request_group *g, struct request_member *m, const struct lease *lease)
+{
+	struct request_record *r = m->record;
 
 	assert(request_record_lease(r) == 0);
 	m->change.lease = lease->id;
 	request_prepare_claim(r, r->print, &m->change);
 	request_add_claim(&g->program, r, &m->change);
 	end_member(g, m);
+}
+
+void request_group_add_claim(struct request_group *g, struct request_record *r,
+			     const struct lease *lease, bool *is_done)
+{
+	end_claim(g, begin_member(g, r, is_done), lease);
+}
+
+/* A store evaluates all conditions of a program before any of its writes. */
+void request_group_add_successor(struct request_group *g, struct request_record *r,
+				 const struct request_record *previous, const struct lease *lease,
+				 bool *is_done)
+{
+	struct request_member *m = begin_member(g, r, is_done);
+
+	r->claim_lease = lease->id;
+	require_no_steps(g, m);
+	request_add_condition(&g->program, previous);
+	end_claim(g, m, lease);
 }
 
 void request_group_add_result(struct request_group *g, struct request_record *r,
@@ -102,12 +130,7 @@ void request_group_add_deletion(struct request_group *g, struct request_record *
 {
 	struct request_member *m = begin_member(g, r, is_done);
 
-	if (r->steps_prefix.size > 0) {
-		const struct kv_keys steps =
-			store_prefix(buf_span(&r->steps_prefix), &m->steps_end);
-
-		kv_program_add_compare(&g->program, store_not_written_after(steps, 0));
-	}
+	require_no_steps(g, m);
 	request_add_deletion(&g->program, r);
 	end_member(g, m);
 }

@@ -40,6 +40,15 @@ void request_group_add_read(struct request_group *g, struct request_record *r, b
 void request_group_add_claim(struct request_group *g, struct request_record *r,
 			     const struct lease *lease, bool *is_done);
 
+/*
+ * Like request_group_add_claim, after request_record_assume_none. The claim is made only if the key
+ * has neither a record nor steps, and only together with the change of `previous` in this group. If
+ * it is not done, or not wanted any more, call request_record_withdraw.
+ */
+void request_group_add_successor(struct request_group *g, struct request_record *r,
+				 const struct request_record *previous, const struct lease *lease,
+				 bool *is_done);
+
 /* Like request_record_finish. kept_s is 0 or REQUEST_FOREVER. */
 void request_group_add_result(struct request_group *g, struct request_record *r,
 			      enum request_state state, uint64_t kept_s, bool *is_done);

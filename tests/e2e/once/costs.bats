@@ -7,6 +7,7 @@ load ../../lib/store
 load ../../lib/postgres
 load ../../lib/redis
 load ../../lib/any_store
+load ../../lib/distant_proxy
 load ../../lib/runbook
 
 # requests_at_most COUNT COMMAND...: run a command, and limit its transactions and reads.
@@ -35,6 +36,8 @@ groups_requests()
 	assert_equal "$(once list -t 60s | cut -f 1 | xargs)" 'b/200.crashed b/200.failed'
 	once gc -t 60s --older 0 --crashed
 	run -1 paxosctl get -t 60s --prefix holdfast/once
+	# Each result claims the next item.
+	seq 40 | requests_at_most 48 once each --no-sync --store-timeout 60s c -- true
 }
 
 @test "costs: the items of a batch share requests, and so do the deletions of gc" {
@@ -51,6 +54,48 @@ groups_requests()
 	done
 	# shellcheck disable=SC2034 # read by teardown
 	any_store_kind=
+}
+
+# trips_of COMMAND...: run a command, and print the number of its round trips through the proxy.
+trips_of()
+{
+	local before
+
+	before=$(wc -l <trips)
+	"$@" >/dev/null || return
+	echo $(($(wc -l <trips) - before))
+}
+
+# counts_round_trips KIND 'NAME=COUNT...': the counts of a lock and a replay include the login.
+counts_round_trips()
+{
+	local patient=(--store-timeout 60s --lost-after 5m --no-sync) few many item step lock replay
+	local steps='for i in $(seq $1); do once step $i -- true; done'
+
+	any_store_start "$1"
+	paxosctl failover-wait -t 60s 20m # permits leases that need no renewal
+	once "${patient[@]}" job -- true
+	start_distant_proxy "$HOLDFAST_STORE" 0 trips
+	export HOLDFAST_STORE=$distant_url PGSSLMODE=disable PGGSSENCMODE=disable
+	few=$(seq 40 | trips_of once each "${patient[@]}" few -- true)
+	many=$(seq 50 | trips_of once each "${patient[@]}" many -- true)
+	item=$((many - few))
+	few=$(trips_of once "${patient[@]}" short -c "$steps" 1)
+	many=$(trips_of once "${patient[@]}" long -c "$steps" 11)
+	step=$((many - few))
+	lock=$(trips_of dlock --store-timeout 60s --ttl 5m job -- true)
+	replay=$(trips_of once "${patient[@]}" job -- true)
+	assert_equal "10-items=$item 10-steps=$step lock=$lock replay=$replay" "$2"
+}
+
+# bats test_tags=slow,ci
+@test "costs: the round trips of an item, a step, a lock and a replay on PostgreSQL" {
+	counts_round_trips postgres '10-items=10 10-steps=20 lock=4 replay=2'
+}
+
+# bats test_tags=slow,ci
+@test "costs: the round trips of an item, a step, a lock and a replay on Redis" {
+	counts_round_trips redis '10-items=10 10-steps=20 lock=4 replay=2'
 }
 
 # bats test_tags=slow,ci
