@@ -164,6 +164,19 @@ engine_rows() {
 	expect_steps "$book_steps"
 }
 
+# The runbook is shorter, because each of its steps waits for several round trips.
+distant_row() {
+	start_servers distant || return 0
+	book_dir=$bench_dir/distant book_steps=$(((book_steps + 4) / 5))
+	write_runbook
+	if start_worker dbos "$large_url"; then
+		runbook_row "a runbook of $book_steps steps, at a round trip of 20 ms" DBOS run
+		expect_steps 1
+	fi
+	stop_engines
+	stop_servers
+}
+
 if uses_engines && start_servers postgres; then
 	trap 'stop_engines; echo 1<>"$bench_dir/stop"; rm -rf "$bench_dir"' EXIT
 	for setting in fsync synchronous_commit; do
@@ -180,5 +193,6 @@ if uses_engines && start_servers postgres; then
 	fi
 	stop_engines
 	stop_servers
+	distant_row
 	trap 'rm -rf "$bench_dir"' EXIT
 fi
