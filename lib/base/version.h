@@ -12,7 +12,7 @@
 
 #include "base/err.h"
 
-#define HOLDFAST_VERSION "1.0.0-rc.12"
+#define HOLDFAST_VERSION "1.0.0-rc.13"
 
 /* Return 0 if a peer's version is ours, or -EPROTONOSUPPORT with a message that names both. */
 static inline int version_check(const char *protocol, int theirs, int ours, struct err *err)

@@ -213,7 +213,6 @@ have_same_state()
 	[ "$(state_hash b)" = "$first" ] && [ "$(state_hash c)" = "$first" ]
 }
 
-# Only a new member reserves leases for locks. It must do so without a new kind of log entry.
 @test "upgrade: members of both builds agree while the leases run out" {
 	with old launch_three --key-file key
 	end_member a
@@ -407,17 +406,32 @@ prepare_batch()
 	cmp results effects
 }
 
-@test "upgrade: the hinted filter finishes a batch of padded lines, and repeats no item" {
-	local filter
+@test "upgrade: the hinted filter resumes a batch of padded lines, and repeats no item" {
+	local build filter
 
 	prepare_batch
 	printf '\xef\xbb\xbf 1\r\n2 \r\n\t3\r\n\r\n#4\r\n5' >list
-	run -1 with old once each batch -- ./act <list
+	for build in old new; do
+		run -65 with "$build" once each batch -- ./act <list
+		filter=${output#*pass the list through }
+		eval "${filter%, and add -0} <list" >"$build.items"
+	done
+	run -1 with old once each -0 batch -- ./act <old.items
 	touch fixed
-	run -65 with new once each batch -- ./act <list
-	filter=${output#*pass the list through }
-	eval "${filter%, and add -0} <list" | with new once each -0 batch -- ./act
+	with new once each -0 batch -- ./act <new.items
 	assert_file_is effects $' 1\n2 \n#4\n5\n\t3'
+}
+
+@test "upgrade: each build replays a key that the other has run with piped input" {
+	local -A other=([old]=new [new]=old)
+	local build
+
+	prepare_batch
+	for build in old new; do
+		echo "$build" | with "$build" once "$build" -- xargs ./act
+		echo "$build" | with "${other[$build]}" once "$build" -- xargs ./act
+	done
+	assert_file_is effects $'old\nnew'
 }
 
 @test "upgrade: both builds share a batch, and each prints all its output" {
