@@ -26,13 +26,13 @@ enum input_relay_kind {
 /* A zeroed relay lets the command inherit standard input. */
 struct input_relay {
 	int child_fd; /* the command's standard input; STDIN_FILENO if nothing is relayed */
+	int write_fd; /* the other end, if child_fd is a pipe; -1 after the end of the input */
 	bool is_lost; /* what was read cannot be repeated; valid after input_relay_close */
 	/* private */
 	enum input_relay_kind kind;
 	struct buf kept; /* the bytes that were removed from a stream */
 	int64_t start; /* the initial offset; -1 if the input has none */
 	int64_t position; /* bytes that this attempt has read */
-	int write_fd; /* -1 after the end of the input */
 	size_t offered_size; /* bytes in the command's pipe that have not been consumed */
 	size_t capacity; /* of that pipe; 0 if it is unknown */
 	size_t piece_max; /* lowered if the pipe cannot grow */

@@ -112,6 +112,13 @@ static uint64_t report_deadline(struct run_context *r)
 	return UINT64_MAX;
 }
 
+static void advance_input(struct run_context *r)
+{
+	input_relay_advance(r->run->input);
+	if (r->run->input->write_fd < 0 && r->supervisor != NULL)
+		supervisor_end_input(r->supervisor);
+}
+
 /*
  * Wait at most limit_ms for events, and handle them. Return whether the output was active: the
  * command has written something, or its earlier output was still waiting for a slow reader.
@@ -145,7 +152,7 @@ static bool handle_events(struct run_context *r, uint64_t limit_ms)
 			output_relay_advance(r->run->relay, stream);
 	}
 	if (fds[INPUT_EVENT].revents != 0)
-		input_relay_advance(r->run->input);
+		advance_input(r);
 	if (fds[0].revents != 0)
 		pass_signals(r);
 	return is_output_active;
@@ -324,6 +331,8 @@ static int start(struct run_context *r, struct err *err)
 	config.argv = run->argv;
 	config.before_exec = before_exec;
 	config.arg = r;
+	if (run->input != NULL && run->input->write_fd >= 0)
+		config.input_fd = run->input->write_fd;
 	r->supervisor = run->lasting;
 	error = run->lasting != NULL ? 0 : open_supervisor(&r->supervisor, &config, err);
 	if (error < 0)

@@ -293,6 +293,11 @@ void supervisor_drop_streams(void)
 	fd_release(null);
 }
 
+void supervisor_end_input(struct supervisor *s)
+{
+	write_control(s, SUPERVISOR_END_INPUT);
+}
+
 void supervisor_signal(struct supervisor *s, int number, bool is_from_terminal)
 {
 	write_control(s,

@@ -142,6 +142,11 @@ struct supervisor_config {
 	 */
 	bool is_lasting;
 	int kept_fd; /* another descriptor to keep open like liveness_fd; 0: none */
+	/*
+	 * The writing end of the command's input, or 0. The parent keeps it open until
+	 * supervisor_end_input, so that the owner's death does not look like the end of the input.
+	 */
+	int input_fd;
 	bool has_line; /* give the command a pipe from the owner; see supervisor_line_fd */
 	/* Called just before exec, in a process forked by supervisor_open; see child_config. */
 	int (*before_exec)(void *arg);
@@ -186,6 +191,9 @@ void supervisor_run_next(struct supervisor *s, char *const *argv, const char *co
  * its pipes. Call this after supervisor_open.
  */
 void supervisor_drop_streams(void);
+
+/* Close the parent's copy of input_fd, if it has one. */
+void supervisor_end_input(struct supervisor *s);
 
 /*
  * Forward a signal to the command. is_from_terminal means that the terminal has sent the signal to

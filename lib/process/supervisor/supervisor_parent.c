@@ -52,6 +52,7 @@ struct parent {
 		leftovers; /* LEAVE_AFTER_SUCCESS is resolved when the command exits */
 	enum descendants_scope scope;
 	int children; /* a signalfd */
+	int input_fd; /* that of the configuration while it is open, or -1 */
 	pid_t command; /* 0 before it starts and after it exits */
 	pid_t session; /* in which the command has started */
 	bool has_run_order; /* the owner has sent SUPERVISOR_RUN */
@@ -192,8 +193,9 @@ static void start_only(struct parent *p)
 	own_argv_erase(first_variable);
 	drop_streams();
 	fd_close_others((int[]){ channels->control[0], channels->status_pipe[1], p->children,
-				 channels->config.liveness_fd, channels->config.kept_fd },
-			5);
+				 channels->config.liveness_fd, channels->config.kept_fd,
+				 p->input_fd },
+			6);
 }
 
 static char **copy_environment(void)
@@ -579,8 +581,8 @@ static void lose_owner(struct parent *p)
 }
 
 /*
- * Carry out one order of the owner: start the command, or forward a signal to it. SUPERVISOR_WAKE
- * needs no action, because it only makes the main loop read the deadline again.
+ * Carry out one order of the owner: start the command, end its input, or forward a signal to it.
+ * SUPERVISOR_WAKE needs no action, because it only makes the main loop read the deadline again.
  */
 static void read_control(struct parent *p)
 {
@@ -591,6 +593,9 @@ static void read_control(struct parent *p)
 		lose_owner(p);
 	} else if (order == SUPERVISOR_RUN) {
 		start_only(p);
+	} else if (order == SUPERVISOR_END_INPUT) {
+		fd_release(p->input_fd);
+		p->input_fd = -1;
 	} else if (order != SUPERVISOR_WAKE) {
 		/* The order is a signal number, with a flag if the terminal has sent the signal. */
 		forward_signal(p, order & ~SUPERVISOR_FROM_TERMINAL,
@@ -690,11 +695,14 @@ static bool is_finished(struct parent *p)
 
 static struct parent idle_parent(const struct supervisor_channels *channels, int children)
 {
+	const int input_fd = channels->config.input_fd;
+
 	return (struct parent){ .channels = channels,
 				.page = channels->page,
 				.leftovers = channels->config.leftovers,
 				.scope = channels->config.scope,
 				.children = children,
+				.input_fd = input_fd > 0 ? input_fd : -1,
 				.is_owner_alive = true,
 				.term_ms = UINT64_MAX,
 				.kill_ms = UINT64_MAX,

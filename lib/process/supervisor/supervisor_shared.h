@@ -19,7 +19,8 @@ enum {
 	SUPERVISOR_VARIABLES_BYTES = 2048,
 	SUPERVISOR_LATE_MS = 50, /* delay before the guard acts, and again before the owner does */
 	SUPERVISOR_SURVIVORS_MS = 200, /* interval of the checks whether survivors have ended */
-	SUPERVISOR_RUN = 0x80, /* control byte; others are signal numbers or SUPERVISOR_WAKE */
+	SUPERVISOR_RUN = 0x80, /* a control byte; most others are signal numbers */
+	SUPERVISOR_END_INPUT = 0x81,
 	SUPERVISOR_FROM_TERMINAL = 0x40, /* flag added to a signal number */
 	SUPERVISOR_WAKE = 0
 };

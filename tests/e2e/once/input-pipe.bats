@@ -149,3 +149,20 @@ idle()
 	{ wait_until 60 grep -q 'add </dev/null' errors && echo one; } >fifo
 	wait "$!"
 }
+
+# The command ignores SIGTERM, so that it always has the time to act on an end of its input.
+# bats test_tags=slow,ci
+@test "piped input: the command does not see it end when once is killed" {
+	local script='trap "" TERM; read -r; echo $$ >pid; cat; touch committed' tool
+
+	mkfifo fifo
+	for tool in 'once r' 'once try --retries 1'; do
+		rm -f pid
+		$tool -c "$script" <>fifo 3>&- &
+		echo part >fifo
+		wait_until 60 test -s pid
+		kill -KILL "$!"
+		wait_until 60 test ! -e "/proc/$(<pid)"
+		[ ! -e committed ]
+	done
+}
