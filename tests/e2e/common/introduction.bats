@@ -31,10 +31,10 @@ run_attacked()
 	assert_output_is "$(doc_block README 'FETCHED')"
 }
 
-# readme_line TEXT: print the example that contains TEXT, without its comment.
+# readme_line TEXT: print the line of the examples that contains TEXT.
 readme_line()
 {
-	doc_block README 'git fetch' | grep -F -- "$1" | sed 's/  *# .*//' | grep .
+	doc_block README 'git fetch' | grep -F -- "$1"
 }
 
 # bats test_tags=slow,ci
@@ -45,7 +45,7 @@ readme_line()
 # shellcheck disable=SC2016 # a text of the page
 @test "README: the lines that wait and report are those that the guides' tests run" {
 	assert_equal "$(readme_line REDIS_URL)" "$(doc_block wait-and-retry '"$REDIS_URL"')"
-	assert_equal "$(readme_line --pid)" \
+	assert_equal "$(readme_line ./server) $(readme_line --pid)" \
 		"$(doc_block wait-and-retry './server & hbmon' | tail -n 1)"
 	assert_equal "$(readme_line 'hbmon run')" "$(doc_block watch '-- ./backup')"
 }
@@ -70,7 +70,8 @@ readme_line()
 		printf '#!/bin/sh\necho %s "$@" >>ran\n' $name | install /dev/stdin $name
 	done
 	# root's private store is outside the test
-	doc_block README 'once invoice-42' | sed "s|=local: |=local:$PWD/store |" >lines
+	doc_block README 'once invoice-42' | sed "s|=local:$|&$PWD/store|" >lines
+	grep -F "$PWD/store" lines
 	printf '%s\n' a.png b.png >files
 	for _ in 1 2 3 4; do bash lines || assert_equal $? 1; done
 	assert_equal "$(sort ran | uniq -c | xargs)" \

@@ -193,8 +193,8 @@ fake_program()
 
 @test "bench: the chart says that a higher rate is better" {
 	rm root/docs/benchmarks/*
-	printf 'paxosd\tgRPC puts, 64 clients\t%s\tper s\t-\t3000\t%s\t1\t0\n' slow 900 fast 2000 \
-		>root/docs/benchmarks/grpc.tsv
+	printf 'paxosd\tgRPC puts, 64 clients on 2 connections\t%s\tper s\t-\t3000\t%s\t1\t0\n' \
+		slow 900 fast 2000 >root/docs/benchmarks/grpc.tsv
 	report chart >chart.svg 2>warnings
 	sed -n '/^<line/,$s/.*"bold".*>\(.*\)<.text>/\1/p' chart.svg >bold
 	assert_file_is bold "$(printf '%s\n' 'throughput: longer is better' '3,000 per s')"
@@ -242,7 +242,8 @@ fake_program()
 	sed 's/old/new/; s/rc\.1$/rc.2/; s/12\.2/16.1/' root/docs/benchmarks/dlock.tsv \
 		>root/docs/benchmarks/tls.tsv
 	run -0 report page
-	[[ $output == *'rc.1, '*'GCC 12:'*'| old |'*'rc.2, '*'GCC 16:'*'| new |'* ]]
+	[[ $output == *'rc.1, '*'GCC 12.'*'| old |'*'rc.2, '*'GCC 16:'*'| new |'* ]]
+	assert_equal "$(grep -c 'compiled by' <<<"$output")" 2
 	assert_output_has '(benchmarks/tls.tsv) | 5 | rc.2 | GCC 16 | a host |'
 }
 
