@@ -92,3 +92,25 @@ load ../../lib/runbook
 	run -0 bash -c "ready() { echo yes; }; $line"
 	assert_output_has yes
 }
+
+@test "recipes: the timer's units are valid, and its service makes one backup a day" {
+	local line
+
+	needs_program systemd-analyze
+	doc_block run-once 'Type=oneshot' |
+		sed "s|^ExecStart=|&$HOLDFAST_BIN/|" >backup.service
+	doc_block run-once 'OnCalendar=' >backup.timer
+	run -0 systemd-analyze verify --man=no --recursive-errors=no ./backup.{service,timer}
+	assert_output_is ''
+	line=$(sed -n 's/^ExecStart=//p' backup.service)
+	printf '#!/bin/sh\nact backup\n' | install /dev/stdin backup
+	PATH=$PWD:$PATH
+	# In this time zone, the day has just reached noon.
+	export TZ=NOON$(($(date -u +%-H) - 12))
+	touch backup.fail
+	run -1 sh -c "$line"
+	rm backup.fail
+	sh -c "$line"
+	sh -c "$line"
+	effects_are backup
+}
