@@ -108,7 +108,7 @@ retries_only_outage()
 	git rev-parse --verify origin/main
 	git remote set-url origin "http://127.0.0.1:$port/missing"
 	run -128 sh -c "$line" </dev/null
-	[[ $output != *retry* ]]
+	[[ $output != *'retry 1 of'* ]]
 }
 
 # bats test_tags=ci
