@@ -37,7 +37,7 @@ static const struct opt watch_options[] = {
 		 "exit when the condition holds, as in 'ge 3' (eq, ne, lt, le, gt or ge)"),
 	OPT_SECONDS("wait", 'w', read_config, wait_ms, "TIME", 1, (uint64_t)1 << 40,
 		    "exit with status 1 after this time"),
-	STORE_OPTIONS_FOR_WAITING,
+	STORE_OPTIONS,
 	OPT_JSON(dcount_options),
 	{ .name = NULL },
 };

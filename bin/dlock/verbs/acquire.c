@@ -51,7 +51,7 @@ static const struct opt acquire_options[] = {
 		 "do not announce a wait for the lock's holder"),
 	OPT_SECONDS("ttl", 'T', acquire_config, ttl_ms, "TIME", 1000, 86400000,
 		    "time until the lock expires unless it is renewed (default: 60s)"),
-	LOCK_STORE_OPTIONS_FOR_WAITING,
+	LOCK_STORE_OPTIONS,
 	{ .name = NULL },
 };
 

@@ -34,9 +34,7 @@ extern const struct opt_verb acquire_verb, renew_verb, release_verb;
 		  .max = LOCK_NAMES_MAX - 1)
 
 /* The store options of client/open/options.h, extended by the store that holds only locks. */
-#define LOCK_STORE_OPTIONS LOCK_STORE_OPTIONS_FOR_WAITING, STORE_TIMEOUT_ALIAS
-#define LOCK_STORE_OPTIONS_FOR_WAITING \
-	STORE_OPTION_ROWS(store_url_validate_for_locks, ", kubernetes:")
+#define LOCK_STORE_OPTIONS STORE_OPTION_ROWS(store_url_validate_for_locks, ", kubernetes:")
 #define LOCK_STORE_OPTIONS_DEFAULTS \
 	{ .timeout_ms = STORE_DEFAULT_TIMEOUT_MS, .open_kubernetes = store_open_kubernetes }
 

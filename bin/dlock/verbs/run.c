@@ -85,7 +85,7 @@ static const struct opt options[] = {
 	OPT_FD("status-fd", 0, run_config, status_fd, "N",
 	       "write the outcome to this descriptor as JSON"),
 	STORE_PASS_CREDENTIALS_OPTION,
-	LOCK_STORE_OPTIONS_FOR_WAITING,
+	LOCK_STORE_OPTIONS,
 	{ .name = NULL },
 };
 

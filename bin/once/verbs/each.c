@@ -246,7 +246,7 @@ static const struct opt options[] = {
 	STORE_PASS_CREDENTIALS_OPTION,
 	RECORDING_OPTIONS(each_config),
 	LOST_AFTER_OPTION(each_config),
-	STORE_OPTIONS_FOR_WAITING,
+	STORE_OPTIONS,
 	{ .name = NULL },
 };
 

@@ -234,7 +234,7 @@ static const struct opt run_options[] = {
 	STORE_PASS_CREDENTIALS_OPTION,
 	COMMAND_OPTIONS(run_config),
 	LOST_AFTER_OPTION(run_config),
-	STORE_OPTIONS_FOR_WAITING,
+	STORE_OPTIONS,
 	{ .name = NULL },
 };
 

@@ -30,9 +30,8 @@ struct paxosctl_options {
 static_assert(offsetof(struct paxosctl_options, store) == 0, "shared options use its offsets");
 
 /* The last rows of every option table, before the terminator. */
-#define COMMON_OPTIONS COMMON_OPTIONS_FOR_WAITING, STORE_TIMEOUT_ALIAS
-#define COMMON_OPTIONS_FOR_WAITING \
-	STORE_OPTIONS_FOR_WAITING, OPT_JSON(paxosctl_options), \
+#define COMMON_OPTIONS \
+	STORE_OPTIONS, OPT_JSON(paxosctl_options), \
 		OPT_FLAG("hex", 'x', paxosctl_options, is_hex, \
 			 "read and print keys and values in hexadecimal")
 

@@ -26,12 +26,13 @@ waiting_verb()
 	waiting_verb paxosctl elect leader me -- true
 }
 
-@test "time options: other store verbs accept all three names" {
-	for option in --store-timeout --timeout -t; do
-		dcount incr "$option" 60 n
-		paxosctl put "$option" 60 key value
-		paxosctl copy "$option" 60 "$HOLDFAST_STORE" "local:$PWD/copy$option"
-		run -1 dlock who "$option" 60 a
+@test "time options: other store verbs refuse --timeout and -t, and name --store-timeout" {
+	for verb in 'dcount incr' 'paxosctl put' 'paxosctl copy' 'dlock who' 'once status'; do
+		for option in --timeout -t; do
+			# shellcheck disable=SC2086 # a tool and its verb
+			run -64 $verb "$option" 60 name
+			assert_output_has 'use --store-timeout'
+		done
 	done
 }
 

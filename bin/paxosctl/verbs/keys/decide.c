@@ -33,7 +33,7 @@ static const struct opt options[] = {
 		 "exit with status 1 if a different value was decided"),
 	OPT_FLAG("raw", 0, decide_config, is_raw,
 		 "print the value unchanged, without adding a newline"),
-	COMMON_OPTIONS_FOR_WAITING,
+	COMMON_OPTIONS,
 	{ .name = NULL },
 };
 

@@ -42,7 +42,7 @@ static const struct opt options[] = {
 		   "for processes that outlive the command: wait, leave them, or kill them "
 		   "(default: leave daemons, wait for others)"),
 	STORE_PASS_CREDENTIALS_OPTION,
-	COMMON_OPTIONS_FOR_WAITING,
+	COMMON_OPTIONS,
 	{ .name = NULL },
 };
 

@@ -55,8 +55,6 @@ static const struct opt options[] = {
 	SIDE_OPTIONS(to, "the destination"),
 	OPT_SECONDS("store-timeout", 0, copy_config, timeout_ms, "TIME", 1, 86400000,
 		    "timeout for each store request (default: 30s)"),
-	OPT_SECONDS("timeout", 't', copy_config, timeout_ms, "TIME", 1, 86400000,
-		    "same as --store-timeout", .is_hidden = true),
 	OPT_JSON(copy_config),
 	OPT_FLAG("hex", 'x', copy_config, is_hex, "print keys in hexadecimal"),
 	{ .name = NULL },
