@@ -31,11 +31,11 @@ groups_requests()
 	once --store-timeout 60s b/200.done -- once step a -- true
 	run -1 once --store-timeout 60s b/200.failed -- once step a -- false
 	run -120 once --store-timeout 60s b/200.crashed -c 'exit 120'
-	requests_at_most 25 once gc -t 60s --older 0 >deleted
+	requests_at_most 25 once gc --store-timeout 60s --older 0 >deleted
 	sort - items <<<200.done | sed 's,^,b/,' | cmp - deleted
-	assert_equal "$(once list -t 60s | cut -f 1 | xargs)" 'b/200.crashed b/200.failed'
-	once gc -t 60s --older 0 --crashed
-	run -1 paxosctl get -t 60s --prefix holdfast/once
+	assert_equal "$(once list --store-timeout 60s | cut -f 1 | xargs)" 'b/200.crashed b/200.failed'
+	once gc --store-timeout 60s --older 0 --crashed
+	run -1 paxosctl get --store-timeout 60s --prefix holdfast/once
 	# Each result claims the next item.
 	seq 40 | requests_at_most 48 once each --no-sync --store-timeout 60s c -- true
 }
@@ -73,7 +73,7 @@ counts_round_trips()
 	local steps='for i in $(seq $1); do once step $i -- true; done'
 
 	any_store_start "$1"
-	paxosctl failover-wait -t 60s 20m # permits leases that need no renewal
+	paxosctl failover-wait --store-timeout 60s 20m # permits leases that need no renewal
 	once "${patient[@]}" job -- true
 	start_distant_proxy "$HOLDFAST_STORE" 0 trips
 	export HOLDFAST_STORE=$distant_url PGSSLMODE=disable PGGSSENCMODE=disable

@@ -56,9 +56,9 @@ count_together()
 
 	for _ in 1 2 3 4 5 6; do
 		dlock -s "$1" --store-timeout 60s -T 60s job -- \
-			dcount incr -s "$1" -t 60s counter >>numbers 3>&- &
+			dcount incr -s "$1" --store-timeout 60s counter >>numbers 3>&- &
 		pids+=($!)
-		dcount incr -s "$1" -t 60s counter >>numbers 3>&- &
+		dcount incr -s "$1" --store-timeout 60s counter >>numbers 3>&- &
 		pids+=($!)
 	done
 	for pid in "${pids[@]}"; do
@@ -91,7 +91,7 @@ documented_grants()
 
 # At this level, a write fails whenever it has to wait for another, so it could be retried forever.
 @test "postgres: a write that has failed to serialize is retried as READ COMMITTED" {
-	paxosctl put -t 60s key value
+	paxosctl put --store-timeout 60s key value
 	postgres_sql "CREATE FUNCTION holdfast.conflict() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN
 			IF current_setting(''transaction_isolation'') <> ''read committed'' THEN
 				RAISE serialization_failure;
@@ -112,14 +112,14 @@ documented_grants()
 		CREATE TABLE trap.head ();
 		ALTER ROLE app SET search_path = trap, pg_catalog;
 		ALTER ROLE app SET standard_conforming_strings = off"
-	dlock --store-timeout 60s -T 60s job -- paxosctl put -t 60s key value
-	assert_equal "$(paxosctl get -t 60s key)" value
+	dlock --store-timeout 60s -T 60s job -- paxosctl put --store-timeout 60s key value
+	assert_equal "$(paxosctl get --store-timeout 60s key)" value
 }
 
 # bats test_tags=slow,ci
 @test "postgres: a second role needs the documented privileges, and no others" {
-	paxosctl put -t 60s key value
-	run_tool paxosctl get -s "$GUEST" -t 60s key
+	paxosctl put --store-timeout 60s key value
+	run_tool paxosctl get -s "$GUEST" --store-timeout 60s key
 	assert_fails 77 'permission denied for schema holdfast'
 	postgres_sql 'REVOKE ALL ON ALL FUNCTIONS IN SCHEMA holdfast FROM PUBLIC'
 	postgres_sql "$(documented_grants)"
@@ -144,82 +144,82 @@ documented_grants()
 		CREATE FUNCTION holdfast.request_v1(r bytea[], n integer DEFAULT holdfast.trap())
 			RETURNS bytea[] LANGUAGE plpgsql AS 'BEGIN RETURN r; END'"
 	for role in app postgres; do
-		run_tool paxosctl get -s "${STORE/app@/$role@}" -t 60s key
+		run_tool paxosctl get -s "${STORE/app@/$role@}" --store-timeout 60s key
 		assert_fails 77 'not trusted: guest owns it'
 	done
 }
 
 @test "postgres: only trusted roles may own the schema or create objects in it" {
-	paxosctl put -t 60s key value
-	paxosctl get -s "${STORE/app@/postgres@}" -t 60s key
+	paxosctl put --store-timeout 60s key value
+	paxosctl get -s "${STORE/app@/postgres@}" --store-timeout 60s key
 	for role in PUBLIC guest; do
 		postgres_sql "GRANT CREATE ON SCHEMA holdfast TO $role"
-		run_tool paxosctl get -t 60s key
+		run_tool paxosctl get --store-timeout 60s key
 		assert_fails 77 "not trusted: $role has the CREATE privilege"
 		assert_stderr_has "REVOKE CREATE ON SCHEMA holdfast FROM $role"
 		postgres_sql "REVOKE CREATE ON SCHEMA holdfast FROM $role"
 	done
 	postgres_sql 'CREATE ROLE team ROLE app; ALTER SCHEMA holdfast OWNER TO team'
-	paxosctl get -t 60s key
+	paxosctl get --store-timeout 60s key
 	postgres_sql 'ALTER SCHEMA holdfast OWNER TO postgres; DROP ROLE team;
 		GRANT USAGE ON SCHEMA holdfast TO app'
-	paxosctl get -t 60s key
+	paxosctl get --store-timeout 60s key
 }
 
 @test "postgres: only trusted roles may create triggers on the store's tables" {
-	paxosctl put -t 60s key value
+	paxosctl put --store-timeout 60s key value
 	postgres_sql 'GRANT ALL ON ALL TABLES IN SCHEMA holdfast TO guest;
 		GRANT USAGE ON SCHEMA holdfast TO guest'
 	postgres_psql "$GUEST" -c "CREATE TRIGGER trap BEFORE UPDATE ON holdfast.head
 		FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()"
 	for role in postgres app; do
-		run_tool paxosctl put -s "${STORE/app@/$role@}" -t 60s key other
+		run_tool paxosctl put -s "${STORE/app@/$role@}" --store-timeout 60s key other
 		assert_fails 77 'not trusted: guest has the TRIGGER privilege'
 		assert_stderr_has 'run "REVOKE TRIGGER ON ALL TABLES IN SCHEMA holdfast FROM guest"'
 	done
-	assert_equal "$(paxosctl get -s "$GUEST" -t 60s key)" value
+	assert_equal "$(paxosctl get -s "$GUEST" --store-timeout 60s key)" value
 	postgres_sql 'REVOKE TRIGGER ON ALL TABLES IN SCHEMA holdfast FROM guest'
-	paxosctl put -t 60s key value
-	paxosctl put -s "$GUEST" -t 60s key value
+	paxosctl put --store-timeout 60s key value
+	paxosctl put -s "$GUEST" --store-timeout 60s key value
 }
 
 # A member of pg_read_all_data can reach the tables without any privilege on the schema.
 @test "postgres: the TRIGGER privilege is refused on any table, even in a private schema" {
-	paxosctl put -t 60s key value
+	paxosctl put --store-timeout 60s key value
 	tables=$(postgres_sql "SELECT tablename FROM pg_tables WHERE schemaname = 'holdfast'")
 	for table in $tables; do
 		postgres_sql "GRANT TRIGGER ON holdfast.$table TO PUBLIC"
-		run_tool paxosctl get -t 60s key
+		run_tool paxosctl get --store-timeout 60s key
 		assert_fails 77 'not trusted: PUBLIC has the TRIGGER privilege'
 		postgres_sql "REVOKE TRIGGER ON holdfast.$table FROM PUBLIC"
 	done
-	paxosctl get -t 60s key
+	paxosctl get --store-timeout 60s key
 }
 
 # Only the search for untrusted roles reads pg_roles.
 @test "postgres: the usual shared setup is trusted without a search, and no other is" {
 	local grant odd='"a=U/b,""c"'
 
-	paxosctl put -t 60s key value
+	paxosctl put --store-timeout 60s key value
 	postgres_sql "$(documented_grants); CREATE ROLE $odd; REVOKE SELECT ON pg_roles FROM PUBLIC"
-	paxosctl put -t 60s key value
-	paxosctl put -s "$GUEST" -t 60s key value
+	paxosctl put --store-timeout 60s key value
+	paxosctl put -s "$GUEST" --store-timeout 60s key value
 	postgres_sql 'GRANT SELECT ON pg_roles TO PUBLIC'
 	for grant in {CREATE,ALL}' ON SCHEMA holdfast' {TRIGGER,ALL}' ON holdfast.leases'; do
 		for role in PUBLIC "$odd" "$odd WITH GRANT OPTION"; do
 			postgres_sql "GRANT $grant TO $role"
-			run_tool paxosctl get -s "$GUEST" -t 60s key
+			run_tool paxosctl get -s "$GUEST" --store-timeout 60s key
 			assert_fails 77 'not trusted'
 			postgres_sql "REVOKE $grant FROM ${role% WITH *}"
 		done
 	done
 	postgres_sql "ALTER SCHEMA holdfast OWNER TO $odd"
-	run_tool paxosctl get -s "$GUEST" -t 60s key
+	run_tool paxosctl get -s "$GUEST" --store-timeout 60s key
 	assert_fails 77 "not trusted: $odd owns it"
 }
 
 @test "postgres: a privilege that is granted during a connection stops its next request" {
-	paxosctl put -t 60s key value
+	paxosctl put --store-timeout 60s key value
 	postgres_sql "$(documented_grants)"
 	run_tool once -s "$GUEST" --store-timeout 60s --no-sync job -- "$POSTGRES_BIN/psql" -Xq \
 		-d "$STORE" -c 'GRANT CREATE ON SCHEMA holdfast TO PUBLIC'
@@ -232,7 +232,7 @@ documented_grants()
 	admin=${STORE/app@/admin@}
 	paxosctl schema >schema.sql
 	postgres_psql "$admin" -f schema.sql
-	run_tool paxosctl get -s "$GUEST" -t 60s key
+	run_tool paxosctl get -s "$GUEST" --store-timeout 60s key
 	assert_fails 77 'not trusted: admin owns it'
 	assert_stderr_has 'may have left code in it that would run with your rights'
 	assert_stderr_has 'run "ALTER SCHEMA holdfast OWNER TO app"'
@@ -242,18 +242,18 @@ documented_grants()
 	for role in guest other admin; do
 		postgres_psql "$admin" -c "$(documented_grants | sed "s/guest/$role/")"
 	done
-	assert_equal "$(dcount next -s "$GUEST" -t 60s n)" 1
-	assert_equal "$(dcount next -s "${STORE/app@/other@}" -t 60s n)" 2
-	assert_equal "$(dcount next -s "$admin" -t 60s n)" 3
+	assert_equal "$(dcount next -s "$GUEST" --store-timeout 60s n)" 1
+	assert_equal "$(dcount next -s "${STORE/app@/other@}" --store-timeout 60s n)" 2
+	assert_equal "$(dcount next -s "$admin" --store-timeout 60s n)" 3
 }
 
 @test "postgres: the store is not created in a schema that has other objects" {
 	postgres_sql "CREATE SCHEMA holdfast AUTHORIZATION app;
 		CREATE FUNCTION holdfast.has_flag(bytea, text) RETURNS boolean
 			LANGUAGE sql AS 'SELECT true'"
-	run_tool paxosctl put -t 60s key value
+	run_tool paxosctl put --store-timeout 60s key value
 	assert_fails 69 'is not a store'
-	run_tool paxosctl get -t 60s key
+	run_tool paxosctl get --store-timeout 60s key
 	assert_fails 69 'is not a store'
 	paxosctl schema >schema.sql
 	run_tool postgres_psql "$STORE" -f schema.sql
@@ -261,7 +261,7 @@ documented_grants()
 }
 
 @test "postgres: the store works if its database later publishes all tables" {
-	paxosctl put -t 60s key value
+	paxosctl put --store-timeout 60s key value
 	postgres_sql 'SET client_min_messages = error; CREATE PUBLICATION everything FOR ALL TABLES'
 	dlock --store-timeout 60s -T 60s job -- true
 	postgres_sql 'DROP PUBLICATION everything'
@@ -272,22 +272,22 @@ documented_grants()
 @test "postgres: the password comes from the URL, .pgpass or PGPASSWORD" {
 	postgres_sql 'CREATE SCHEMA holdfast AUTHORIZATION guest'
 	HOLDFAST_STORE=${STORE/app@/guest@}
-	run_tool paxosctl put -t 60s key value
+	run_tool paxosctl put --store-timeout 60s key value
 	assert_fails 77 '.pgpass'
-	run_tool paxosctl put -s "${GUEST/@/-wrong@}" -t 60s key value
+	run_tool paxosctl put -s "${GUEST/@/-wrong@}" --store-timeout 60s key value
 	assert_fails 77 'password authentication failed for user "guest"'
-	run_tool paxosctl put -s "$HOLDFAST_STORE?password=$PASSWORD-wrong" -t 60s key value
+	run_tool paxosctl put -s "$HOLDFAST_STORE?password=$PASSWORD-wrong" --store-timeout 60s key value
 	assert_fails 77 'password authentication failed for user "guest"'
 
-	paxosctl put -s "$GUEST" -t 60s key value
-	PGPASSWORD=$PASSWORD paxosctl get -t 60s key
+	paxosctl put -s "$GUEST" --store-timeout 60s key value
+	PGPASSWORD=$PASSWORD paxosctl get --store-timeout 60s key
 	(umask 077 && echo "127.0.0.1:*:app:guest:$PASSWORD" >.pgpass)
-	assert_equal "$(paxosctl get -t 60s key)" value
+	assert_equal "$(paxosctl get --store-timeout 60s key)" value
 }
 
 # bats test_tags=slow,ci
 @test "postgres: sslmode=verify-full verifies the server's certificate and name" {
-	within_ideal_time 60 run_tool paxosctl put -s "$STORE?sslmode=require" -t 3s key value
+	within_ideal_time 60 run_tool paxosctl put -s "$STORE?sslmode=require" --store-timeout 3s key value
 	assert_fails 69 'server does not support SSL'
 	make_ca ca
 	make_ca other
@@ -298,10 +298,10 @@ documented_grants()
 	postgres_set ssl on
 
 	verified="sslmode=verify-full&sslrootcert=$PWD"
-	paxosctl put -s "$STORE?$verified/ca.pem" -t 60s key value
-	run_tool paxosctl get -s "$GUEST?$verified/other.pem" -t 60s key
+	paxosctl put -s "$STORE?$verified/ca.pem" --store-timeout 60s key value
+	run_tool paxosctl get -s "$GUEST?$verified/other.pem" --store-timeout 60s key
 	assert_fails 77 'certificate verify failed'
-	run_tool paxosctl get -s "${GUEST/127.0.0.1/localhost}?$verified/ca.pem" -t 60s key
+	run_tool paxosctl get -s "${GUEST/127.0.0.1/localhost}?$verified/ca.pem" --store-timeout 60s key
 	assert_fails 77 'does not match host name'
 	postgres_set ssl off
 }
@@ -313,25 +313,25 @@ documented_grants()
 		-n job -- true
 	assert_fails 69 'Connection refused'
 	assert_fails 69 "$port"
-	run_tool paxosctl get -s "${GUEST%/app}/missing" -t 60s key
+	run_tool paxosctl get -s "${GUEST%/app}/missing" --store-timeout 60s key
 	assert_fails 69 'database "missing" does not exist'
 }
 
 # bats test_tags=slow,ci
 @test "postgres: a standby refuses requests, and a list of hosts leads to the primary" {
-	paxosctl put -t 60s key value
+	paxosctl put --store-timeout 60s key value
 	postgres_sql "$(documented_grants)"
 	postgres_add_standby standby
 	standby=$(postgres_url standby)
 	standby=${standby/app@/guest:$PASSWORD@}
 	for url in "$standby" "$standby?target_session_attrs=any"; do
-		within_ideal_time 60 run_tool paxosctl get -s "$url" -t 3s key
+		within_ideal_time 60 run_tool paxosctl get -s "$url" --store-timeout 3s key
 		assert_fails 69 'read-only'
 		assert_fails 69 'primary'
 	done
 
 	url=$(postgres_url standby primary)
-	assert_equal "$(paxosctl get -s "${url/@/@127.0.0.1:$(free_port),}" -t 60s key)" value
+	assert_equal "$(paxosctl get -s "${url/@/@127.0.0.1:$(free_port),}" --store-timeout 60s key)" value
 	postgres_shut_down standby
 }
 
@@ -343,16 +343,16 @@ documented_grants()
 	chown --reference="$POSTGRES_DIR" "$small"
 	postgres_sql "CREATE TABLESPACE small OWNER app LOCATION '$small'"
 	postgres_sql 'ALTER ROLE app SET default_tablespace = small'
-	paxosctl put -t 60s key value
+	paxosctl put --store-timeout 60s key value
 	postgres_sql "$(documented_grants)"
 	run cp /dev/zero "$small/rest"
 
 	large=$(openssl rand -hex 30000)
-	run_tool paxosctl put -s "$GUEST" -t 60s key "$large"
+	run_tool paxosctl put -s "$GUEST" --store-timeout 60s key "$large"
 	assert_fails 74 'No space left on device'
-	assert_equal "$(paxosctl get -t 60s key)" value
+	assert_equal "$(paxosctl get --store-timeout 60s key)" value
 	rm "$small/rest"
-	paxosctl put -t 60s key "$large"
+	paxosctl put --store-timeout 60s key "$large"
 	postgres_reset
 	postgres_sql 'DROP TABLESPACE small'
 }
