@@ -27,7 +27,7 @@
 			 .validate = command_validate_statuses), \
 		OPT_TEXTS("retry-if-output", 0, config, command.retry_texts, "TEXT", \
 			  "retry only if the end of the output has TEXT, ignoring case; " \
-			  "may be repeated", \
+			  "may be repeated; once try also retries a timeout", \
 			  .validate = opt_validate_not_empty), \
 		OPT_SECONDS("time-limit", 0, config, command.limit_ms, "TIME", 1, \
 			    (uint64_t)1 << 40, \

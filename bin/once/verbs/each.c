@@ -218,7 +218,8 @@ static const struct opt options[] = {
 	OPT_NUMBER("jobs", 'j', each_config, jobs, "N", 1, JOBS_MAX,
 		   "number of items that run at once on this host (default: 1)"),
 	OPT_SECONDS("delay", 0, each_config, delay_ms, "TIME", 0, (uint64_t)1 << 40,
-		    "minimum time between two starts of this call, including retries"),
+		    "minimum time between two starts of this call, including retries; for a pause "
+		    "after each item, end the text of -c with sleep"),
 	OPT_FLAG("zero", '0', each_config, is_zero, "items end with NUL instead of a newline"),
 	OPT_NUMBER("max-failures", 0, each_config, failures_max, "N", 0, UINT32_MAX,
 		   "stop after N new items in a row have failed (default: 20; 0: never)"),
@@ -238,7 +239,7 @@ static const struct opt options[] = {
 	MATCH_OPTION(each_config),
 	OPT_TEXTS("diverge", 0, each_config, exemptions, "PATTERN",
 		  "let a variable (NAME=), the directory (PWD=), or the command of matching "
-		  "items differ from earlier calls"),
+		  "items differ from earlier calls; done items still do not run"),
 	OPT_TEXTS("assume-done", 0, each_config, assumed, "PATTERN",
 		  "record the items whose keys match as done, and run no item"),
 	OPT_FLAG("no-sync", 0, each_config, skips_flush,

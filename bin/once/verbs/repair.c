@@ -115,7 +115,7 @@ static enum exit_code mark(const struct mark_config *c, struct once_run *run, ui
 						 : arena_join(&run->texts, c->result, "\n", ""));
 	if (code == EXIT_YES && was_waiting && !is_script_running)
 		log_warning_hint(LOG_TEXT("%s: no call is waiting for this mark", run->key),
-				 "repeat the run's call");
+				 "the step is marked; to continue, repeat the run's call");
 	return code;
 }
 

@@ -219,7 +219,7 @@ static const struct opt run_options[] = {
 	MATCH_OPTION(run_config),
 	OPT_TEXTS("diverge", 0, run_config, exemptions, "PATTERN",
 		  "let the command ('*'), a variable (NAME=) or a runbook's steps differ from "
-		  "earlier calls"),
+		  "earlier calls; done work is still replayed, not run"),
 	OPT_TEXTS("assume-done", 0, run_config, assumed, "PATTERN",
 		  "record a matching KEY or KEY/STEP as done without running it, and stop at "
 		  "other work"),
