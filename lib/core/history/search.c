@@ -177,6 +177,12 @@ static void init_values(struct search_state *s)
 	init_value_lists(s);
 }
 
+/* Return whether a remaining operation requires a value. An empty list's head points to itself. */
+static bool is_required(const struct search_state *s, uint32_t value)
+{
+	return s->readers[value].next != value || s->pending_readers[value] > 0;
+}
+
 /* --- Operations */
 
 /* Return a number that is equal for operations with the same effect, and rarely for others. */
@@ -193,20 +199,21 @@ static void partition_ops(struct search_state *s)
 {
 	const struct history_slice *slice = s->slice;
 
-	s->completed = mem_zalloc(slice->part.count, sizeof(s->completed[0]));
-	s->pending = mem_zalloc(slice->part.count, sizeof(s->pending[0]));
+	/* These are not zeroed, because a short slice uses little of them. */
+	s->completed = mem_resize(NULL, slice->part.count, sizeof(s->completed[0]));
+	s->pending = mem_resize(NULL, slice->part.count, sizeof(s->pending[0]));
 	for (size_t i = 0; i < slice->part.count; i++) {
 		const struct history_op *op = &slice->part.ops[i];
 		bool has_returned = op->returned < slice->end;
 		/* A pending operation cannot take effect after its return, if it has one. */
 		struct search_op o = { .op = op,
-				       .effect_hash = hash_effect(op),
 				       .expires = has_returned ? op->returned : HISTORY_NEVER };
 
 		if (op->invoked >= slice->end)
 			continue; /* it is called after the slice */
 		if (has_returned && op->returned < slice->start)
 			continue; /* it has returned before the slice */
+		o.effect_hash = hash_effect(op);
 		if (has_returned && op->invoked >= slice->start)
 			s->completed[s->completed_count++] = o;
 		else if (!history_observes(op)) /* an optional read constrains nothing */
@@ -261,6 +268,23 @@ static void classify(struct search_state *s)
 		s->classes[s->class_count - 1].count++;
 		s->has_expiring = s->has_expiring || s->pending[i].expires != HISTORY_NEVER;
 	}
+}
+
+/*
+ * Remove the classes that write a value that no operation of the slice requires. The search would
+ * never use them, but would examine each at every step. In a late slice, they are nearly all.
+ */
+static void drop_useless_classes(struct search_state *s)
+{
+	uint32_t kept = 0;
+
+	for (uint32_t i = 0; i < s->class_count; i++) {
+		const uint32_t value = s->pending[s->classes[i].first].written_value;
+
+		if (value == SEARCH_NO_VALUE || is_required(s, value))
+			s->classes[kept++] = s->classes[i];
+	}
+	s->class_count = kept;
 }
 
 bool search_have_same_effect(const struct search_op *a, const struct search_op *b)
@@ -321,6 +345,7 @@ void search_init(struct search_state *s, const struct history_slice *slice)
 	classify(s);
 	link_entries(s);
 	init_values(s);
+	drop_useless_classes(s);
 	s->frames = mem_zalloc((size_t)s->completed_count + s->pending_count, sizeof(s->frames[0]));
 }
 
@@ -470,13 +495,7 @@ bool search_pop(struct search_state *s)
 
 struct history_key search_key(const struct search_state *s)
 {
-	/*
-	 * The current value is unneeded if no remaining operation requires it. Its list of
-	 * completed readers is then empty, so the head points to itself.
-	 */
-	bool is_unneeded = s->current_value != SEARCH_NO_VALUE &&
-			   s->readers[s->current_value].next == s->current_value &&
-			   s->pending_readers[s->current_value] == 0;
+	bool is_unneeded = s->current_value != SEARCH_NO_VALUE && !is_required(s, s->current_value);
 	/*
 	 * Arbitrary constants give an unneeded value, an unknown state and a lock's fencing token
 	 * other hashes than ordinary values have.
