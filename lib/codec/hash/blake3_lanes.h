@@ -37,17 +37,47 @@ static const uint8_t blake3_order[7][16] = {
 #define ROTATE_16(x) ROTATE(x, 16)
 #define ROTATE_8(x) ROTATE(x, 8)
 #endif
-#define QUARTER(a, b, c, d, x, y) \
-	do { \
-		(a) += (b) + (x); \
-		(d) = ROTATE_16((d) ^ (a)); \
-		(c) += (d); \
-		(b) = ROTATE((b) ^ (c), 12); \
-		(a) += (b) + (y); \
-		(d) = ROTATE_8((d) ^ (a)); \
-		(c) += (d); \
-		(b) = ROTATE((b) ^ (c), 7); \
-	} while (0)
+
+/*
+ * The state fills all 16 registers of AVX2, and GCC then orders the instructions so that each waits
+ * for the previous one. SETTLE keeps the order of the source, in which neighbors are independent.
+ */
+#if defined(LANES) && LANES == 8
+#define SETTLE(x, place) __asm__ volatile("" : "+" place(x))
+#else
+#define SETTLE(x, place) (void)0
+#endif
+
+/* The words of column i of the state, or of its diagonal i if `slant` is 1. */
+#define A v[i]
+#define B v[4 + (i + slant) % 4]
+#define C v[8 + (i + 2 * slant) % 4]
+#define D v[12 + (i + 3 * slant) % 4]
+#define SET_EACH(x, value) \
+	_Pragma("GCC unroll 4") for (unsigned i = 0; i < 4; i++) \
+	{ \
+		(x) = (value); \
+		SETTLE(x, "x"); \
+	}
+
+/* Apply the specification's function G to all columns or diagonals, with eight words of a block. */
+INLINE void blake3_mix_four(WORD v[static 16], const WORD *block, const uint8_t *order,
+			    unsigned slant)
+{
+	SETTLE(block, "r"); /* the block stays in memory */
+	SET_EACH(A, A + block[order[2 * i]])
+	SET_EACH(A, A + B)
+	SET_EACH(D, ROTATE_16(D ^ A))
+	SET_EACH(C, C + D)
+	SET_EACH(B, B ^ C)
+	SET_EACH(B, ROTATE(B, 12))
+	SET_EACH(A, A + block[order[2 * i + 1]])
+	SET_EACH(A, A + B)
+	SET_EACH(D, ROTATE_8(D ^ A))
+	SET_EACH(C, C + D)
+	SET_EACH(B, B ^ C)
+	SET_EACH(B, ROTATE(B, 7))
+}
 
 /*
  * Compress a block. On entry, v holds the chaining value, four IV words, the counter, the block
@@ -57,16 +87,8 @@ INLINE void blake3_mix(WORD v[static 16], const WORD block[static 16])
 {
 #pragma GCC unroll 7
 	for (unsigned r = 0; r < 7; r++) {
-		const uint8_t *o = blake3_order[r];
-
-		QUARTER(v[0], v[4], v[8], v[12], block[o[0]], block[o[1]]);
-		QUARTER(v[1], v[5], v[9], v[13], block[o[2]], block[o[3]]);
-		QUARTER(v[2], v[6], v[10], v[14], block[o[4]], block[o[5]]);
-		QUARTER(v[3], v[7], v[11], v[15], block[o[6]], block[o[7]]);
-		QUARTER(v[0], v[5], v[10], v[15], block[o[8]], block[o[9]]);
-		QUARTER(v[1], v[6], v[11], v[12], block[o[10]], block[o[11]]);
-		QUARTER(v[2], v[7], v[8], v[13], block[o[12]], block[o[13]]);
-		QUARTER(v[3], v[4], v[9], v[14], block[o[14]], block[o[15]]);
+		blake3_mix_four(v, block, blake3_order[r], /* slant */ 0);
+		blake3_mix_four(v, block, blake3_order[r] + 8, /* slant */ 1);
 	}
 #pragma GCC unroll 8
 	for (unsigned i = 0; i < 8; i++)
@@ -76,4 +98,9 @@ INLINE void blake3_mix(WORD v[static 16], const WORD block[static 16])
 #undef ROTATE
 #undef ROTATE_16
 #undef ROTATE_8
-#undef QUARTER
+#undef SETTLE
+#undef SET_EACH
+#undef A
+#undef B
+#undef C
+#undef D
