@@ -68,12 +68,42 @@ enum exit_code run_repair_mark(struct once_run *run, uint32_t step, const char *
 	return EXIT_UNKNOWN;
 }
 
-enum exit_code run_repair_forget(struct once_run *run, uint32_t step)
+/* Store the next steps that runbook_forget has changed for `step`. */
+static enum exit_code write_forgotten(struct once_run *run, uint32_t step,
+				      enum step_condition condition)
 {
 	const struct span nothing = { 0 };
-	struct step_change change = { .value = &nothing, .condition = STEP_IF_SAME_BOTH };
+	struct step_write writes[STEP_WRITES_MAX];
+	enum write_outcome outcome = WRITE_DONE;
+	enum store_result result;
+	size_t count = 0;
+	uint32_t next;
+
+	for (; count < STEP_WRITES_MAX && runbook_next_write(&run->rules, &next);
+	     runbook_written(&run->rules)) {
+		struct step_change change = { .value = &nothing, .condition = condition };
+		bool is_enclosing;
+
+		if (next == RUNBOOK_SCRIPT)
+			continue; /* the run's own record has been written */
+		run->steps[next]->details.has_value = false;
+		/* The steps that only enclose a forgotten one keep their logs. */
+		is_enclosing = (next != step && runbook_is_within(&run->rules, step, next)) ||
+			       once_run_record(run, next)->state != STEP_PENDING;
+		change.log = is_enclosing ? NULL : &nothing;
+		writes[count++] = (struct step_write){ next, change };
+	}
+	if (count == 0)
+		return EXIT_YES;
+	result = run_store_write_all(run, writes, count, &outcome);
+	return run_store_report_change(run, result, &(bool){ outcome == WRITE_DONE });
+}
+
+enum exit_code run_repair_forget(struct once_run *run, uint32_t step)
+{
+	enum step_condition condition = STEP_IF_SAME_BOTH;
 	enum exit_code code = EXIT_YES;
-	bool is_ours = false, is_enclosing;
+	bool is_ours = false;
 	uint32_t next;
 
 	/*
@@ -83,7 +113,7 @@ enum exit_code run_repair_forget(struct once_run *run, uint32_t step)
 	if (request_record_lease(&run->record) != 0) {
 		code = run_store_report_change(run, run_store_set_lease(run, 0, &is_ours),
 					       &is_ours);
-		change.condition = STEP_IF_SAME_RUN;
+		condition = STEP_IF_SAME_RUN;
 	}
 	/* Reopen the run, and then store each step that runbook_forget has changed. */
 	run->record.code = 0;
@@ -91,17 +121,8 @@ enum exit_code run_repair_forget(struct once_run *run, uint32_t step)
 		code = rewrite_record(run, REQUEST_PENDING);
 	if (code != EXIT_YES)
 		return code;
-	for (; code == EXIT_YES && runbook_next_write(&run->rules, &next);
-	     runbook_written(&run->rules)) {
-		if (next == RUNBOOK_SCRIPT)
-			continue; /* the run's own record was written above */
-		run->steps[next]->details.has_value = false;
-		/* The steps that only enclose a forgotten one keep their logs. */
-		is_enclosing = (next != step && runbook_is_within(&run->rules, step, next)) ||
-			       once_run_record(run, next)->state != STEP_PENDING;
-		change.log = is_enclosing ? NULL : &nothing;
-		code = write_step(run, next, change);
-	}
+	while (code == EXIT_YES && runbook_next_write(&run->rules, &next))
+		code = write_forgotten(run, step, condition);
 	if (code != EXIT_UNAVAILABLE)
 		return code;
 	log_error_hint(LOG_TEXT("%s: the run was reopened, but step %s is not completely forgotten",

@@ -401,17 +401,14 @@ static enum write_outcome judge_write(const struct once_run *run, struct once_st
 	return WRITE_DONE;
 }
 
-enum store_result run_store_write(struct once_run *run, uint32_t number, struct step_change change,
-				  enum write_outcome *out)
+/* Add the write of a step with its conditions, and return the bytes of its record. */
+static struct span txn_set_step(struct step_txn *t, struct once_run *run, uint32_t number,
+				struct step_change change)
 {
-	struct once_step *step = run->steps[number], *header = run->steps[RUNBOOK_SCRIPT];
-	enum step_state state = once_run_record(run, number)->state;
+	const struct once_step *step = run->steps[number];
 	uint64_t lease = request_record_lease(&run->record);
-	struct step_txn t = txn_begin();
-	struct span key = key_of(run, PART_RECORD, step->path, &t.keys);
-	struct span record = txn_set_record(&t, run, number);
-	uint64_t written_hash = xxh3(record, 0);
-	enum store_result result;
+	struct span key = key_of(run, PART_RECORD, step->path, &t->keys);
+	struct span record = txn_set_record(t, run, number);
 
 	/*
 	 * STEP_IF_SAME_RUN requires the run's record to be unchanged, STEP_IF_SAME_STEP the step's,
@@ -419,18 +416,31 @@ enum store_result run_store_write(struct once_run *run, uint32_t number, struct 
 	 * step, which an operator may have marked as done.
 	 */
 	if (change.condition != STEP_IF_SAME_STEP)
-		txn_require_run(&t, run);
+		txn_require_run(t, run);
 	if (change.condition != STEP_IF_SAME_RUN)
-		txn_require(&t, key, step->revision);
-	else if (step->is_stored_waiting || state == STEP_WAITING)
-		txn_require_no_newer(&t, key, step->revision);
+		txn_require(t, key, step->revision);
+	else if (step->is_stored_waiting || once_run_record(run, number)->state == STEP_WAITING)
+		txn_require_no_newer(t, key, step->revision);
+	if (change.value != NULL)
+		txn_set(t, key_of(run, PART_VALUE, step->path, &t->keys), *change.value, lease);
+	if (change.log != NULL)
+		txn_set(t, key_of(run, PART_LOG, step->path, &t->keys), *change.log, lease);
+	return record;
+}
+
+enum store_result run_store_write(struct once_run *run, uint32_t number, struct step_change change,
+				  enum write_outcome *out)
+{
+	struct once_step *step = run->steps[number], *header = run->steps[RUNBOOK_SCRIPT];
+	enum step_state state = once_run_record(run, number)->state;
+	struct step_txn t = txn_begin();
+	struct span key = key_of(run, PART_RECORD, step->path, &t.keys);
+	uint64_t written_hash = xxh3(txn_set_step(&t, run, number, change), 0);
+	enum store_result result;
+
 	/* The run's header is not stored yet, so it goes with this first step. */
 	if (header->revision == 0)
 		(void)txn_set_record(&t, run, RUNBOOK_SCRIPT);
-	if (change.value != NULL)
-		txn_set(&t, key_of(run, PART_VALUE, step->path, &t.keys), *change.value, lease);
-	if (change.log != NULL)
-		txn_set(&t, key_of(run, PART_LOG, step->path, &t.keys), *change.log, lease);
 	result = txn_submit_write(run, &t, key);
 	if (result == STORE_DONE)
 		*out = judge_write(run, step, written_hash);
@@ -439,6 +449,34 @@ enum store_result run_store_write(struct once_run *run, uint32_t number, struct 
 		if (header->revision == 0) /* it was written in the same transaction */
 			header->revision = step->revision;
 	}
+	return result;
+}
+
+enum store_result run_store_write_all(struct once_run *run, const struct step_write *writes,
+				      size_t count, enum write_outcome *out)
+{
+	const uint64_t seen_revision = num_max(run->seen_revision, run->record.revision);
+	struct step_txn t = txn_begin();
+	enum store_result result;
+
+	for (size_t i = 0; i < count; i++) {
+		const char *path = run->steps[writes[i].step]->path;
+
+		(void)txn_set_step(&t, run, writes[i].step, writes[i].change);
+		/* This stops a late copy of the request; see txn_submit_write. */
+		txn_require_no_newer(&t, key_of(run, PART_RECORD, path, &t.keys), seen_revision);
+	}
+	if (run->steps[RUNBOOK_SCRIPT]->revision == 0)
+		(void)txn_set_record(&t, run, RUNBOOK_SCRIPT);
+	result = txn_submit(run, &t);
+	*out = WRITE_DONE;
+	if (result == STORE_DONE && run->reply.results[0].succeeded)
+		return STORE_DONE;
+	if (result == STORE_REFUSED)
+		result = STORE_DONE; /* the transaction may have been too large */
+	/* Single writes can tell another process's change from an earlier copy of the request. */
+	for (size_t i = 0; i < count && result == STORE_DONE && *out == WRITE_DONE; i++)
+		result = run_store_write(run, writes[i].step, writes[i].change, out);
 	return result;
 }
 

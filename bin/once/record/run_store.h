@@ -80,6 +80,21 @@ enum write_outcome {
 enum store_result run_store_write(struct once_run *run, uint32_t step, struct step_change change,
 				  enum write_outcome *out);
 
+/* Each write has up to three conditions and three operations, and a transaction 128 of each. */
+constexpr size_t STEP_WRITES_MAX = 40;
+
+struct step_write {
+	uint32_t step;
+	struct step_change change;
+};
+
+/*
+ * Store up to STEP_WRITES_MAX different steps, as run_store_write would in this order, but normally
+ * in one request. These steps must be read again before another write to them.
+ */
+enum store_result run_store_write_all(struct once_run *run, const struct step_write *writes,
+				      size_t count, enum write_outcome *out);
+
 /* Store only the log of a step, if its record is unchanged. */
 enum store_result run_store_write_log(struct once_run *run, uint32_t step, struct span log);
 

@@ -201,6 +201,28 @@ start_delayed()
 	effects_are a a
 }
 
+@test "late: the steps that forget writes together do not undo a mark" {
+	use_proxy
+	runbook <<<'once step a -- act a; once step b -- act b'
+	call 0 --keep-for 1h
+	late_rule hold 'request_delete_range":\{"key":"holdfast/once-step-value/'
+	once forget --onward r a
+	once mark --no-sync r a --note ok
+	late_deliver
+	steps_are a:done b:pending
+}
+
+@test "late: forget succeeds if the response to the write of its steps is lost" {
+	use_proxy
+	runbook <<<'once step a -- act a; once step b -- act b'
+	call 0
+	late_rule lose "${put}once-step/"
+	once forget --onward r a
+	grep -q '^lose' "$late_log"
+	call 0
+	effects_are a b a b
+}
+
 @test "late: mark does not exit with 69 after it has fenced a crashed run" {
 	use_proxy
 	runbook <<<'once step a -- act a; once step b -- act b'

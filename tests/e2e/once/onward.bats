@@ -68,6 +68,21 @@ approve()
 	ids_count 4 build.ids push.ids
 }
 
+@test "forget: --onward needs only a few commits for many steps" {
+	local before
+
+	revision()
+	{
+		paxosctl put --json probe 1 | jq .revision
+	}
+	runbook <<<'for i in $(seq 90); do once step "s$i" -- true; done'
+	call 0
+	before=$(revision)
+	forget 0 --onward s2
+	assert_equal "$(once steps r | grep -cw pending)" 89
+	(($(revision) - before <= 5))
+}
+
 @test "forget: --onward leaves a later crashed step in doubt" {
 	runbook <<-'END'
 		once step build -- act build
