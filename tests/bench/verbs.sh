@@ -4,6 +4,6 @@
 
 if [ "$mode" != --write ]; then
 	HOLDFAST_BIN=$bench_dir/bin dev/bench/verbs --smoke || failed 'the verbs'
-elif uses awk sort jq openssl curl par2 sqlite3 psql redis-server etcd; then
+elif uses awk sort jq openssl curl par2 xxhsum sqlite3 psql redis-server etcd; then
 	HOLDFAST_BIN=$bench_dir/bin dev/bench/verbs --results "$table" || failed 'the verbs'
 fi
