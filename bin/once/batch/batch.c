@@ -206,7 +206,7 @@ static void collect(struct batch_loop *l, struct item_job *job)
 	job_end(job);
 }
 
-static bool may_take_items(const struct batch_loop *l)
+static bool may_start_items(const struct batch_loop *l)
 {
 	return !l->pool.is_stopping && l->pool.printer == NULL && cancel_pending_signal() == 0;
 }
@@ -221,7 +221,7 @@ static void fill_jobs(struct batch_loop *l)
 
 		if (job->state != JOB_FREE || job->successor.item != nullptr)
 			continue;
-		if (!may_take_items(l))
+		if (!may_start_items(l))
 			return;
 		if (clock_now_ms() < pool->session.retry_ms) {
 			wake_at(l, pool->session.retry_ms);
@@ -275,7 +275,7 @@ static bool wants_successor(const struct batch_loop *l, const struct item_job *j
 	if (l->pool.session.lease.id == 0 || store_loss_is_pending(l->call->run.store))
 		return false;
 	return l->position >= l->successor_position && !l->pool.holds_new_items &&
-	       may_take_items(l);
+	       may_start_items(l);
 }
 
 static void offer_successor(struct batch_loop *l, struct item_job *job, struct request_group *group)
@@ -298,7 +298,7 @@ static void settle_successor(struct batch_loop *l, struct item_job *job)
 
 	/* As in send_requests, many starts or withdrawals can take longer than the lease. */
 	wake_at(l, batch_session_renew(&l->pool.session));
-	if (job->state == JOB_FREE && !l->pool.holds_new_items && may_take_items(l) &&
+	if (job->state == JOB_FREE && !l->pool.holds_new_items && may_start_items(l) &&
 	    successor_may_start(next, &l->pool.session)) {
 		job_begin_successor(job);
 		job_advance(job);
@@ -574,9 +574,9 @@ static void run_loop(struct batch_loop *l)
 		send_requests(l);
 		pass_turn(l);
 		wake_for_jobs(l);
+		/* A job that waits for a retry or its turn must learn of such a change. */
 		if (l->pool.is_stopping != was_stopping || l->pool.holds_new_items != was_holding)
-			wake_at(l,
-				0); /* a job that waits for a retry or its turn must learn of that */
+			wake_at(l, 0);
 		busy_count = b->job_count - count_jobs(l, JOB_FREE);
 		b->delayed_count = count_jobs(l, JOB_DELAYED);
 		b->running_count = busy_count - b->delayed_count;

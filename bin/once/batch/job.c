@@ -44,7 +44,7 @@ void job_pool_fail(struct job_pool *pool, enum exit_code code)
 }
 
 /* Reset a job, and move an item's call into it. */
-static void take_item(struct item_job *job, struct batch_item *item, const struct once_call *call)
+static void assign_item(struct item_job *job, struct batch_item *item, const struct once_call *call)
 {
 	struct once_command *c = &job->command;
 
@@ -66,7 +66,7 @@ void job_begin(struct item_job *job, struct batch_item *item, bool takes_only_ne
 	struct once_call call;
 
 	item_open_call(job->pool->survey->template, item, &call);
-	take_item(job, item, &call);
+	assign_item(job, item, &call);
 	job->takes_only_new = takes_only_new;
 }
 
@@ -74,7 +74,7 @@ void job_begin_successor(struct item_job *job)
 {
 	const struct item_successor successor = job->successor;
 
-	take_item(job, successor.item, &successor.call);
+	assign_item(job, successor.item, &successor.call);
 	job->state = JOB_CLAIMING;
 	job->lease = successor.lease;
 	job->is_new = job->is_item_open = job->is_answered = true;

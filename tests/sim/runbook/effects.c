@@ -6,7 +6,8 @@
  *	ORDER		A step starts only after its predecessors outside its group are in effect.
  *	SAME		A step's attempts and the script that relies on it use one input.
  *	CANCEL		No command, probe or wait starts inside a canceled script or step.
- *	ASSUME		With --assume-done, a step starts only if it may rerun, or has a named one inside.
+ *	ASSUME		With --assume-done, a step starts only if it may rerun, or has a
+ *			named one inside.
  *	NEEDLESS	A stable script meets no difference (operator.c).
  *	LIVE		Once faults stop, following the hints finishes the run (search.c).
  *

@@ -13,6 +13,7 @@
 
 #include "unit/unit.h"
 
+#include "unit/fake_clock.h"
 #include "unit/replicas.h"
 
 enum {
