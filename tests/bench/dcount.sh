@@ -29,7 +29,8 @@ single_row() {
 
 contended_rows() {
 	count_title="$crowd processes increment one counter concurrently"
-	row wall 2.5 "$count_title" "$(together "dcount incr -s $count_url --store-timeout 60s count")" \
+	row wall 2.5 "$count_title" \
+		"$(together "dcount incr -s $count_url --store-timeout 60s count")" \
 		'etcdctl, compare and swap' "$(together "sh $bench_dir/count.sh $etcd_url")"
 	expect_counters count Value "$crowd"
 	row wall 3 "$count_title" "$(together "dcount incr -s $count_url --store-timeout 60s c")" \

@@ -52,7 +52,8 @@ time_start() {
 # Add a fourth member as a learner, and remove it again.
 measure_join() {
 	client4=http://127.0.0.1:$("$free_port") peer4=http://127.0.0.1:$("$free_port")
-	paxosctl member add -s "$leader_url" --store-timeout 1m n4 "$peer4" >"$store_dir/added" || return 1
+	paxosctl member add -s "$leader_url" --store-timeout 1m n4 "$peer4" >"$store_dir/added" ||
+		return 1
 	founders=$etcd_members paxosd_founders=$paxosd_members
 	# The ports are random, so the list must name a client address.
 	paxosd_members=n1=${peer1#*://}/${client1#*://}

@@ -37,7 +37,8 @@ any_store_crash()
 	postgres | pgbouncer) postgres_kill primary && postgres_resume primary ;;
 	redis)
 		redis_restart primary &&
-			paxosctl failover-wait --store-timeout 60s >/dev/null && # this request starts the period
+			# This request starts the period.
+			paxosctl failover-wait --store-timeout 60s >/dev/null &&
 			redis_cli primary hset '{holdfast}:head' recovery_end_ms 0 >/dev/null
 		;;
 	esac

@@ -32,7 +32,8 @@ survive()
 # start_load [OPTION of bench mix...]: run clients until stop_load is called.
 start_load()
 {
-	wait_until 60 paxosctl put --store-timeout 5s ready yes || fail "$(tail -n 40 log)" || return 1
+	wait_until 60 paxosctl put --store-timeout 5s ready yes ||
+		fail "$(tail -n 40 log)" || return 1
 	setpriv --pdeathsig KILL paxosctl bench mix --clients 10 --duration 1h --history history \
 		--no-progress "$@" >result 2>bench.log 3>&- 4>&- &
 	load=$!

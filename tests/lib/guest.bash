@@ -274,8 +274,8 @@ check_numbers()
 	for namespace in "${NAMESPACES[@]}"; do
 		highest=$(highest_number "$namespace")
 		expect "the sequence of $namespace is at $highest or above" \
-			test "$(dcount get -s "$(in_namespace "$namespace")" --store-timeout 1m invoice)" \
-			-ge "$highest"
+			test "$(dcount get -s "$(in_namespace "$namespace")" \
+				--store-timeout 1m invoice)" -ge "$highest"
 	done
 }
 
@@ -293,7 +293,8 @@ check_results()
 		$1 == "got" && $2 in got && got[$2] != $3 { print $2, "has two results" }
 		$1 == "got" { got[$2] = $3 }' results | report
 	while read -r _ key text; do
-		stored=$(once show -s "$(in_namespace "${key%/*}")" --store-timeout 1m "${key#*/}") || :
+		stored=$(once show -s "$(in_namespace "${key%/*}")" --store-timeout 1m \
+			"${key#*/}") || :
 		[ "$stored" = "$text" ] || violation "the result of $key is lost"
 	done < <(grep ^got results | sort -u)
 }

@@ -119,7 +119,8 @@ leader()
 {
 	local id
 
-	id=$(paxosctl status --store-timeout 5s 2>/dev/null | awk -F '\t' '$2 == "leader" { print $3 }')
+	id=$(paxosctl status --store-timeout 5s 2>/dev/null |
+		awk -F '\t' '$2 == "leader" { print $3 }')
 	id=${id##*$'\n'}
 	[ -n "$id" ] && paxosctl member --store-timeout 1m |
 		awk -F '\t' -v id="$id" '$1 == id { print $2 }' | grep .

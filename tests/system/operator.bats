@@ -325,7 +325,8 @@ jobs_survive()
 stall_then_move()
 {
 	inject_stall "$1"
-	paxosctl move-leader --store-timeout 1s || true # the stalled member cannot confirm the transfer
+	# The stalled member cannot confirm the transfer.
+	paxosctl move-leader --store-timeout 1s || true
 }
 
 move_then_stall()

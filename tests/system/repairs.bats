@@ -52,7 +52,8 @@ assert_repaired()
 # field_of NAME NUMBER: print a column of the member's row.
 field_of()
 {
-	paxosctl member --store-timeout 1m | awk -F '\t' -v name="$1" -v n="$2" '$2 == name { print $n }'
+	paxosctl member --store-timeout 1m |
+		awk -F '\t' -v name="$1" -v n="$2" '$2 == name { print $n }'
 }
 
 # refused ARG...: assert that `paxosctl member ARG...` fails, and that neither it nor a command that

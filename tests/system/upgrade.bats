@@ -48,7 +48,8 @@ write_keys()
 
 	until [ -e stop ]; do
 		code=0
-		with "$1" paxosctl put --store-timeout 1m "record/$1/$((++n))" "$n" >/dev/null || code=$?
+		with "$1" paxosctl put --store-timeout 1m "record/$1/$((++n))" "$n" >/dev/null ||
+			code=$?
 		case $code in
 		0) printf 'record/%s/%s\t%s\n' "$1" "$n" "$n" >>"$1.acknowledged" ;;
 		120) ;;

@@ -82,8 +82,8 @@ start_store() {
 answers() {
 	for _ in 1 2 3 4 5 6; do
 		# shellcheck disable=SC2086 # a list of words
-		! paxosctl put -s "$store_url" $store_client --store-timeout 10s ready yes >/dev/null 2>&1 ||
-			return 0
+		! paxosctl put -s "$store_url" $store_client --store-timeout 10s ready yes \
+			>/dev/null 2>&1 || return 0
 	done
 	return 1
 }

@@ -249,6 +249,7 @@ sub/large.damaged; remove it when you no longer need it"
 			cp -p intact/* .
 			rm set.par2 p/ab
 			eval "$loss"
+			# shellcheck disable=SC2086 # a command with its arguments
 			run -0 $repair set.vol*
 			diff -r good p
 		done

@@ -376,8 +376,8 @@ returns_nothing_wrong()
 {
 	local printed
 
-	printed=$(paxosctl get --store-timeout 1s -s "http://$net.1:2379,http://$net.2:2379" "$1" 2>&1) ||
-		[ $? != 1 ] || fail "$1 is gone" || return 1
+	printed=$(paxosctl get --store-timeout 1s -s "http://$net.1:2379,http://$net.2:2379" \
+		"$1" 2>&1) || [ $? != 1 ] || fail "$1 is gone" || return 1
 	[[ $printed == "$1" || $printed == paxosctl:* ]] || fail "$1 is $printed"
 }
 
@@ -389,7 +389,8 @@ read_all()
 	for host in 1 2 3; do
 		for key; do
 			wait_until 120 reads "http://$net.$host:2379" "$key" "$key" ||
-				fail "$(tail -n 20 ./?.log; paxosctl status --store-timeout 5s)" || return 1
+				fail "$(tail -n 20 ./?.log; paxosctl status --store-timeout 5s)" ||
+				return 1
 		done
 	done
 }
@@ -494,7 +495,8 @@ stop_in_step()
 			[ "${names[i]}" = "$leading" ] && host=$i || stop_member "${names[i]}"
 		done
 		for i in {1..12}; do
-			paxosctl put --store-timeout 1s -s "http://$net.$host:2379" "cut$i" x >/dev/null 2>&1 &
+			paxosctl put --store-timeout 1s -s "http://$net.$host:2379" "cut$i" x \
+				>/dev/null 2>&1 &
 		done
 		wait_until 60 has_no_jobs_of put
 		stop_member "$leading"

@@ -40,10 +40,12 @@ endure()
 	echo "attack: $1"
 	attack "$1"
 	# These writes take at least a second, in which the attack builds up.
-	paxosctl bench put --store-timeout 1m --clients 4 --count 200 --rate 200 --no-progress >/dev/null
+	paxosctl bench put --store-timeout 1m --clients 4 --count 200 --rate 200 --no-progress \
+		>/dev/null
 	for name in n1 n2 n3; do
 		paxosctl put --store-timeout 1m -s "$(url_of "$name")" served "$1 $name"
-		assert_equal "$(paxosctl get --store-timeout 1m -s "$(url_of "$name")" served)" "$1 $name"
+		assert_equal "$(paxosctl get --store-timeout 1m -s "$(url_of "$name")" served)" \
+			"$1 $name"
 	done
 	end_attack
 }

@@ -24,15 +24,15 @@ peak()
 # put_large COUNT: write COUNT values of 1 MB to three keys, which are deleted afterward.
 put_large()
 {
-	paxosctl bench put --store-timeout 1m --clients 1 --count "$1" --key-count 3 --value-size 1000000 \
-		--no-progress
+	paxosctl bench put --store-timeout 1m --clients 1 --count "$1" --key-count 3 \
+		--value-size 1000000 --no-progress
 }
 
 # Write small values until all_were_put is called. The clients fail over if a member refuses them.
 put_small()
 {
-	paxosctl bench put --store-timeout 1m --clients 6 --rate 100 --duration 1h --value-size 100 \
-		--no-progress >small 3>&- 4>&- &
+	paxosctl bench put --store-timeout 1m --clients 6 --rate 100 --duration 1h \
+		--value-size 100 --no-progress >small 3>&- 4>&- &
 	putter=$!
 	echo "$putter" >>pids
 }

@@ -20,7 +20,8 @@ teardown()
 
 write_megabytes()
 {
-	paxosctl bench put --store-timeout 1m --clients 1 --count "$1" --value-size 1000000 >/dev/null
+	paxosctl bench put --store-timeout 1m --clients 1 --count "$1" --value-size 1000000 \
+		>/dev/null
 }
 
 has_snapshots()
@@ -118,7 +119,8 @@ has_ticked()
 	before=$(paxosctl put --store-timeout 1m color red)
 	paxosctl del --store-timeout 1m --prefix old/
 	paxosctl compact --store-timeout 1m $((before + 1))
-	paxosctl bench put --store-timeout 1m --clients 1 --count 130 >/dev/null # finishes that compaction
+	# Finishes that compaction.
+	paxosctl bench put --store-timeout 1m --clients 1 --count 130 >/dev/null
 	paxosctl compact --store-timeout 1m "$(paxosctl put --store-timeout 1m color blue)"
 	write_megabytes 34
 	paxosctl snapshot --store-timeout 1m backup

@@ -18,8 +18,8 @@ example()
 	sed -e 's/^/> /' -e '/^> #/d' lines
 }
 
-# try_examples TOOL: read a script in which a line "@VERB..." stands for the examples of these verbs,
-# and "&VERB" starts one in the background. Run it like a guide, in a network of its own.
+# try_examples TOOL: read a script in which a line "@VERB..." stands for the examples of these
+# verbs, and "&VERB" starts one in the background. Run it like a guide, in a network of its own.
 try_examples()
 {
 	local line verb
@@ -27,7 +27,11 @@ try_examples()
 		echo '```console'
 		while read -r line; do
 			case $line in
-			@*) for verb in ${line#@}; do example "$1" "$verb" && printf '> }\n...\n'; done ;;
+			@*)
+				for verb in ${line#@}; do
+					example "$1" "$verb" && printf '> }\n...\n'
+				done
+				;;
 			\&*) example "$1" "${line#&}" && echo '> } >>background.log 2>&1 &' ;;
 			*) printf '$ %s\n...\n' "$line" ;;
 			esac
@@ -44,7 +48,8 @@ try_examples()
 
 @test "examples: ckcheck" {
 	try_examples ckcheck <<-'END'
-		mkdir photos copy disk1 disk2 disk3; seq 9999 | tee photos/a disk1/image >disk2/image
+		mkdir photos copy disk1 disk2 disk3
+		seq 9999 | tee photos/a disk1/image >disk2/image
 		tar -czf logs.tar.gz photos; SHA256=$(sha256sum <logs.tar.gz | cut -c 1-64)
 		@sum check fetch diff test pipe update audit scrub status protect parity repair
 	END
@@ -60,7 +65,8 @@ try_examples()
 
 @test "examples: hashring" {
 	try_examples hashring <<-'END'
-		echo 'upstream cache { hash $uri consistent; server 10.0.0.1:80; server 10.0.0.2:80; }' >nginx.conf
+		echo 'upstream cache { hash $uri consistent;' >nginx.conf
+		echo 'server 10.0.0.1:80; server 10.0.0.2:80; }' >>nginx.conf
 		@map grep split import node export explain stats lint tune plot dump
 		cp ring.conf new.conf; hashring node --ring new.conf add 10.0.0.3:80
 		@plan
@@ -76,7 +82,8 @@ try_examples()
 		&watch
 		hbmon until -- hbmon status
 		@send run status
-		hbmon send --name worker 127.0.0.1 -- false; hbmon until -- grep 'worker is down' changes
+		hbmon send --name worker 127.0.0.1 -- false || :
+		hbmon until -- grep 'worker is down' changes
 		@ack set forget report
 		printf '%s\n' '[receiver trial]' 'type = command' 'command = true' >hbmon.conf
 		@test-alert
@@ -134,7 +141,7 @@ try_examples()
 		job=$(rpc call --detach --no-input --id a unix:rpc.sock nap)
 		! rpc attach unix:rpc.sock "$job"
 		@resolve
-		echo 'touch napping; exec sleep 600' >nap
+		echo 'touch napping; exec hbmon until --wait 10m -- false' >nap
 		job=$(rpc call --detach --no-input unix:rpc.sock nap); hbmon until -- rm napping
 		@cancel
 		echo true >nap
@@ -149,8 +156,10 @@ try_examples()
 		&serve
 		hbmon until -c 'echo "site file:www" | tpc-coord begin --id release-19 -'
 		@abort begin exec commit
-		printf '%s\n' '#!/bin/sh' 'case $1 in prepare) eval "$PREPARE" ;; rollback) ;;' >hook
-		echo 'commit) echo tpc-answer: heuristic-mixed ;; *) echo tpc-answer: unsupported; esac' >>hook
+		echo '#!/bin/sh' >hook
+		echo 'case $1 in prepare) eval "$PREPARE" ;; rollback) ;;' >>hook
+		echo 'commit) echo tpc-answer: heuristic-mixed ;;' >>hook
+		echo '*) echo tpc-answer: unsupported; esac' >>hook
 		chmod +x hook; echo 'mail exec:./hook' >plan
 		! PREPARE='kill -KILL $PPID' tpc-coord run --id release-20 plan
 		@resolve

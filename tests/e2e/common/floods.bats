@@ -36,7 +36,8 @@ start_paxosd()
 {
 	launch paxosd --new --data data --listen-client "127.0.0.1:$port" \
 		--name a --cluster "a=127.0.0.1:$other"
-	printf 'put %s value\n' {1..128} | paxosctl txn --store-timeout 1m -s "http://127.0.0.1:$port" >/dev/null
+	printf 'put %s value\n' {1..128} |
+		paxosctl txn --store-timeout 1m -s "http://127.0.0.1:$port" >/dev/null
 }
 
 # start_hbmon [OPTION...]: declare $job_count jobs, which make the metrics and the status expensive.

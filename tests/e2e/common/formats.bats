@@ -27,7 +27,8 @@ check_store()
 	assert_equal "$(dcount next --store-timeout 60s --id order-1 invoice)" 1
 	assert_equal "$(dcount next --store-timeout 60s invoice)" 3
 
-	once status --store-timeout 60s -j greet | jq -e '[.state, .code, .time, .host, .until, .attempts] ==
+	once status --store-timeout 60s -j greet |
+		jq -e '[.state, .code, .time, .host, .until, .attempts] ==
 		["done", 0, "2026-01-01T00:00:00Z", "fixture", null, 1] and .pid > 0'
 	run_tool once -q --store-timeout 60s --status-fd 9 greet -- \
 		sh -c 'echo hello; echo warning >&2' \
@@ -39,7 +40,8 @@ check_store()
 		'build done 0 ship failed 1'
 	assert_equal "$(once show --store-timeout 60s release build)" built
 
-	assert_equal "$(dlock list --store-timeout 60s restart | cut -f 2,4,7 | xargs)" 'failed fixture false'
+	assert_equal "$(dlock list --store-timeout 60s restart | cut -f 2,4,7 | xargs)" \
+		'failed fixture false'
 	(($(dlock --store-timeout 60s other -- printenv DLOCK_TOKEN) > $(cat token)))
 }
 
@@ -124,7 +126,8 @@ check_member()
 	start_joined --data "$1" -l 127.0.0.1:0
 	[ "$1" != restored ] || paxosctl accept-loss --store-timeout 60s
 	check_store "$2"
-	assert_equal "$(paxosctl user list --store-timeout 60s) $(paxosctl role list --store-timeout 60s)" 'alice reader'
+	assert_equal "$(paxosctl user list --store-timeout 60s)" alice
+	assert_equal "$(paxosctl role list --store-timeout 60s)" reader
 	assert_equal "$(paxosctl get --store-timeout 60s protocol)" "$3"
 	finish
 }
@@ -164,7 +167,8 @@ open_postgres()
 	postgres_sql "UPDATE holdfast.leases SET deadline = now() + '1 day' WHERE NOT is_lock"
 	# The first request notices the restore, after which locks wait as they do after a failover.
 	paxosctl accept-loss -s "$STORE" --store-timeout 60s
-	paxosctl end-recovery -s "$STORE" --store-timeout 60s 1h # the installed functions have this verb
+	# The installed functions have this verb.
+	paxosctl end-recovery -s "$STORE" --store-timeout 60s 1h
 	postgres_sql "UPDATE holdfast.head SET recovery_end = '-infinity'"
 	HOLDFAST_STORE=$STORE check_store
 	soon_after tpc-coord outcome --store "$STORE" stored | grep -w committed

@@ -76,7 +76,7 @@ refused()
 
 @test "guesses: a batch that is to start over or to pause, and a corrected command" {
 	refused 'once gc PREFIX/' once each --force p -- touch ran
-	refused sleep once each --pause 5 p -- touch ran
+	refused 'sleep' once each --pause 5 p -- touch ran
 	once key -- true
 	run -122 once key -- touch ran
 	assert_output_has "--diverge '*' to count it as done without running it"

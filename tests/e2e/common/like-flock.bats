@@ -93,8 +93,8 @@ start()
 	esac
 	touch stdin
 	[ "$wrapper" != each ] || echo item >stdin
-	HOLDFAST_STORE=local:$PWD/store setsid env --default-signal "${@:2}" "${call[@]}" bash "$1" \
-		<stdin >stdout 2>stderr 3>&- 4>&- &
+	HOLDFAST_STORE=local:$PWD/store setsid env --default-signal "${@:2}" "${call[@]}" \
+		bash "$1" <stdin >stdout 2>stderr 3>&- 4>&- &
 	tool=$!
 	echo "$tool" >tool.pid
 }

@@ -240,7 +240,8 @@ hides_descriptors()
 }
 
 @test "without threads, a store given by name is reported as unavailable" {
-	run_tool without clone,clone3:error=EAGAIN dcount incr --store-timeout 1s -s http://localhost:1 x
+	run_tool without clone,clone3:error=EAGAIN \
+		dcount incr --store-timeout 1s -s http://localhost:1 x
 	assert_status 69
 	assert_stderr_has 'cannot start a name lookup'
 }

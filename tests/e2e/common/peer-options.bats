@@ -73,10 +73,11 @@ advises()
 	# Each item waits for the other.
 	once each -j2 p -c 'touch "$1"; hbmon until --interval 0.01 -- test -e a -a -e b' <list
 	once each --jobs=2 q -- true <list
-	[ "$(printf 'a\nb\0' | once each -0 r -- printf '<%s>')" = $'<a\nb>' ]
-	[ "$(once each --dry-run s -- rm <list)" = $'rm a\nrm b' ]
+	assert_equal "$(printf 'a\nb\0' | once each -0 r -- printf '<%s>')" $'<a\nb>'
+	assert_equal "$(once each --dry-run s -- rm <list)" $'rm a\nrm b'
 	[ -e a ]
-	[ "$(echo d/a.gz | once each t -- echo {} {.} {/} {//} {/.})" = 'd/a.gz d/a a.gz d a' ]
+	assert_equal "$(echo d/a.gz | once each t -- echo {} '{.}' '{/}' '{//}' '{/.}')" \
+		'd/a.gz d/a a.gz d a'
 	once each --retries 1 --retry-delay 1ms u -c '[ "$ONCE_ATTEMPT" = 2 ]' <list
 }
 
@@ -100,14 +101,15 @@ advises()
 	done
 	run -9 dlock name -- dlock -n --conflict-exit-code 9 name -- touch ran
 	[ ! -e ran ]
-	[ "$(dlock --shared name -- dlock --shared -n name -c 'echo a b')" = 'a b' ]
-	[ "$(dlock name --command 'echo a b')" = 'a b' ]
+	assert_equal "$(dlock --shared name -- dlock --shared -n name -c 'echo a b')" 'a b'
+	assert_equal "$(dlock name --command 'echo a b')" 'a b'
 }
 
 @test "peers: options of timeout and of curl's retries that once lacks" {
 	for verb in 'try --retries 1' 'run key'; do
 		advises "once $verb" '-- touch ran' <<-'END'
-			-k 5, --kill-after=5, --signal=KILL, --preserve-status, --foreground | SIGKILL
+			-k 5, --kill-after=5, --signal=KILL | SIGKILL
+			--preserve-status, --foreground | SIGKILL
 			--timeout 5, -m 5, --max-time 5, --connect-timeout 5 | --time-limit
 			--retry 3 | --retries N
 			--retry-all-errors, --retry-connrefused | every failure
@@ -138,7 +140,6 @@ advises()
 		-q, --quiet | 2>/dev/null
 		-t 60000, --timeout 60000 | -t 5m
 		-i 500, --backoff-policy exponential | --interval 500ms
-		-d 1000, --delay 1000 | sleep
 		--window 750 | --rise
 		-r, --reverse, -v, --invert-check | hbmon until
 		--httpTimeout 500, --tcpTimeout 500, --connection-timeout 5s | --check-timeout
@@ -152,6 +153,7 @@ advises()
 		--log, --no-color | omit
 		--verbose | HOLDFAST_TRACE
 	END
+	advises 'hbmon wait' 'unix:socket -- touch ran' <<<'-d 1000, --delay 1000 | sleep'
 	advises hbmon db:5432 <<<'tcp, http, postgresql, mysql, redis | hbmon wait tcp://'
 }
 

@@ -92,6 +92,11 @@ my_run()
 	tpc-coord run -t "${limit:-60}" --log log plan
 }
 
+pg_count()
+{
+	dcount incr --store-timeout 60 -s "postgres://test@/postgres?host=$1&port=$pg_port" n
+}
+
 # alert TIMEOUT
 alert()
 {
@@ -131,7 +136,7 @@ alert()
 		5 2 1: alert 30s
 		2 1:   ckcheck sum http://a.test:$port/file
 		2 3 1: dcount incr --store-timeout 60 -s postgres://test@a.test:$pg_port/postgres n
-		4 2 1: dcount incr --store-timeout 60 -s "postgres://test@/postgres?host=$list&port=$pg_port" n
+		4 2 1: pg_count $list
 		2 1:   dcount incr --store-timeout 30 -s redis://a.test:$(redis_port primary) n
 		2 1:   dcount incr --store-timeout 30 -s http://localhost:$store_port n
 		2 1:   rpc call --no-input a.test:$rpc_port work

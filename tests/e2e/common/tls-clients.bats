@@ -131,7 +131,8 @@ start_nginx()
 # bats test_tags=ci
 @test "tls clients: a watch that refuses the server's certificate ends with status 77" {
 	serve self
-	run -77 paxosctl watch --store-timeout 1h --tls-ca ca.pem -s "https://127.0.0.1:$port" --from-rev 1 a
+	run -77 paxosctl watch --store-timeout 1h --tls-ca ca.pem -s "https://127.0.0.1:$port" \
+		--from-rev 1 a
 }
 
 @test "tls clients: an expired CA is distinguished from an expired server certificate" {

@@ -109,7 +109,8 @@ use_store()
 		for scheme in {http,https,redis,postgres,htp}:// ''; do
 			# libpq would look up a part of such a password as a host name.
 			[[ $scheme$login != postgres*:*:*[/@]* ]] || continue
-			traced '[1-9]*' dcount get --store-timeout 0.05 --store "$scheme$login@$offline" n
+			traced '[1-9]*' dcount get --store-timeout 0.05 \
+				--store "$scheme$login@$offline" n
 		done
 		traced '[1-9]*' hbmon probe --once "http://$login@$offline/PLANTED"
 	done
@@ -272,7 +273,8 @@ use_store()
 	for rest in {,/0}{{\,,\;,\&,' '}password=,\#,:,' -a '}PLANTED \
 		'?host=a;password=PLANTED'; do
 		for scheme in http redis postgres; do
-			run ! unshare -rn dcount get --store-timeout 0.05 --store "$scheme://a$rest" n
+			run ! unshare -rn dcount get --store-timeout 0.05 \
+				--store "$scheme://a$rest" n
 		done
 	done
 	assert_clean daemon.trace tpc-coord

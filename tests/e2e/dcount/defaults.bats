@@ -29,7 +29,8 @@ after_days()
 
 count_leases()
 {
-	paxosctl get --store-timeout 60s -j --prefix holdfast/count-call/ | jq -r .lease | sort -u | wc -l
+	paxosctl get --store-timeout 60s -j --prefix holdfast/count-call/ |
+		jq -r .lease | sort -u | wc -l
 }
 
 @test "dcount: an ID lasts for 30 days" {
@@ -76,8 +77,10 @@ count_leases()
 	paxosctl role add --store-timeout 60s app
 	paxosctl user grant-role --store-timeout 60s root root
 	paxosctl user grant-role --store-timeout 60s app app
-	paxosctl role grant-permission --store-timeout 60s --prefix app readwrite holdfast/count/invoice
-	paxosctl role grant-permission --store-timeout 60s --prefix app readwrite holdfast/count-call/invoice
+	paxosctl role grant-permission --store-timeout 60s --prefix app readwrite \
+		holdfast/count/invoice
+	paxosctl role grant-permission --store-timeout 60s --prefix app readwrite \
+		holdfast/count-call/invoice
 	paxosctl auth enable --store-timeout 60s
 	export HOLDFAST_USER=app:secret
 	for number in 2 3; do

@@ -19,7 +19,8 @@ remember_ids()
 		prefix = b"holdfast/count-call/%s\0" % sys.argv[1].encode()
 		lines = ["put %s 31" % (prefix + b"%d" % i).hex() for i in range(int(sys.argv[2]))]
 		for i in range(0, len(lines), 120):
-		    subprocess.run(["paxosctl", "txn", "--store-timeout", "1m", "--hex"], check=True, text=True,
+		    subprocess.run(["paxosctl", "txn", "--store-timeout", "1m", "--hex"],
+		                   check=True, text=True,
 		                   input="\n".join(lines[i : i + 120]), stdout=subprocess.DEVNULL)
 	END
 }

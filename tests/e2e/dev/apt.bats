@@ -72,8 +72,10 @@ setup()
 			import fcntl, subprocess, sys
 			lock = open(sys.argv[1], "w")
 			fcntl.lockf(lock, fcntl.LOCK_EX)
-			run = subprocess.Popen([sys.argv[2], "--install", "build"], stderr=subprocess.PIPE)
-			has_waited = any(b"waiting for another program" in line for line in run.stderr)
+			run = subprocess.Popen([sys.argv[2], "--install", "build"],
+			                       stderr=subprocess.PIPE)
+			has_waited = any(b"waiting for another program" in line
+			                 for line in run.stderr)
 			lock.close()
 			run.communicate()
 			sys.exit(not has_waited)

@@ -129,7 +129,8 @@ visits()
 
 @test "TOOL also selects the tests that belong to no single tool" {
 	for area in stores common cluster; do
-		run env -u MAKEFLAGS make -n -C "$HOLDFAST_SOURCE" -o test-programs check-e2e TOOL=$area
+		run env -u MAKEFLAGS make -n -C "$HOLDFAST_SOURCE" -o test-programs \
+			check-e2e TOOL=$area
 		assert_status 0
 		assert_output_has "tests/e2e/$area/"
 		[[ $output != *tests/e2e/once/* ]]

@@ -31,7 +31,8 @@ write_command()
 
 @test "dlock: keeps its lock while the item of a killed batch still works" {
 	# The shell reports its terminated child, and the pipe of its output has no reader by then.
-	write_command 'exec 2>item.log; trap "touch cleaning; hold; exit" TERM; echo $$ >item.pid; hold'
+	write_command \
+		'exec 2>item.log; trap "touch cleaning; hold; exit" TERM; echo $$ >item.pid; hold'
 	dlock job -- sh -c 'echo $$ >batch.pid; exec once each --no-sync batch -- sh ./command' \
 		<items 2>stderr 3>&- 4>&- &
 	tool=$!
@@ -47,7 +48,8 @@ write_command()
 
 @test "dlock: does not wait for a service that an item has started" {
 	write_command 'hold; touch completed'
-	run -0 dlock job -- once each --no-sync batch -- sh -c 'sh ./command >/dev/null 2>&1 &' <items
+	run -0 dlock job -- once each --no-sync batch -- sh -c 'sh ./command >/dev/null 2>&1 &' \
+		<items
 	touch go
 	wait_until 60 test -e completed
 }

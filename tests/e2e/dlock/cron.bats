@@ -102,7 +102,7 @@ survives_a_hang()
 
 	doc_block use-locks 'start-app' | install_crontab
 	install_job start-app <<-'END'
-		setsid -f sh -c 'echo started >>starts; while [ ! -e stop ]; do sleep 0.05; done' \
+		setsid -f sh -c 'echo started >>starts; hbmon until --wait 10m -- test -e stop' \
 			</dev/null >/dev/null 2>&1
 	END
 	run_cron 12:00 >first.log 3>&- &

@@ -40,7 +40,8 @@ start_process()
 	touch health
 	python3 -m http.server -b 127.0.0.1 "$port" >log 2>&1 3>&- 4>&- &
 	hbmon wait "127.0.0.1:$port"
-	echo 'touch started; exec sleep 5 >log 2>&1 3>&- 4>&-' | install /dev/stdin server
+	echo 'touch started; exec hbmon until --wait 5s -- false >log 2>&1 3>&- 4>&-' |
+		install /dev/stdin server
 	for line in "$(doc_block wait-and-retry './server & hbmon wait')" \
 		"$(man_block hbmon-wait.1 './server & hbmon wait')"; do
 		run -1 sh -c "${line//8080/$port}"

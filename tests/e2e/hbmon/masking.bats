@@ -84,7 +84,8 @@ is_published()
 @test "hbmon watch: masks credentials in the output of probes, hooks and receivers" {
 	export_secrets
 	printf '%s\n' 'hook = ./leak' '[probe web]' 'target = exec:./leak 2>&1' 'interval = 50ms' \
-		'timeout = 60s' '[receiver ops]' 'type = command' 'group-wait = 0' 'command = ./leak' >conf
+		'timeout = 60s' '[receiver ops]' 'type = command' 'group-wait = 0' \
+		'command = ./leak' >conf
 	mkdir -m 700 state
 	watch --config conf --state state
 	wait_until 60 eval 'grep -P "\tweb\tdown\t" events | grep -F "$MASKED"'
@@ -96,7 +97,8 @@ is_published()
 }
 
 @test "hbmon probe: masks a credential that has a bar, where the performance data would begin" {
-	API_TOKEN='s3cret|token' run -2 hbmon probe --once --timeout 60s 'exec:echo "bad $API_TOKEN"; exit 2'
+	API_TOKEN='s3cret|token' run -2 \
+		hbmon probe --once --timeout 60s 'exec:echo "bad $API_TOKEN"; exit 2'
 	assert_output_has 'bad ************'
 }
 

@@ -39,7 +39,7 @@ incident()
 
 	degrade_then_fail
 	id=$(incident degraded id)
-	answer 'sleep 1.1'
+	answer_slowly
 	wait_until 60 shows '' 'name>Probe web was down'
 	assert_equal "$(incident degraded id) $(incident degraded ended)" "$id null"
 	pass 6 # longer than the monitors' clocks may differ

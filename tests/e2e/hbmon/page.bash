@@ -68,11 +68,18 @@ answer()
 	mv new answer
 }
 
+# answer_slowly: make each check of the probe web take longer than its max-latency.
+answer_slowly()
+{
+	[ -p never ] || mkfifo never
+	answer "bash -c 'read -rt 1.1 <>\"\$0\" || :' $PWD/never"
+}
+
 # degrade_then_fail [LINE...]: start a monitor with these further lines of hbmon.conf, and a probe
 # that is degraded and then down.
 degrade_then_fail()
 {
-	answer 'sleep 1.1'
+	answer_slowly
 	printf '%s\n' '[probe web]' "target = exec:sh $PWD/answer" 'interval = 100ms' \
 		'timeout = 30s' 'max-latency = 1s' 'fall = 1' 'rise = 1' "$@" >hbmon.conf
 	serve --flap-half-life 0

@@ -203,8 +203,10 @@ warns()
 		trap "kill $!" EXIT
 		hbmon until --wait 60s -- test -e 80.ready
 		perl -MIO::Socket::INET -e '$^F = 99;
-			$silent = IO::Socket::INET->new(LocalAddr => "127.0.0.1:53", Proto => "udp") or die;
-			exec @ARGV' env no_proxy=ping.test hbmon run --to http://ping.test/id -- true
+			$silent = IO::Socket::INET->new(LocalAddr => "127.0.0.1:53",
+				Proto => "udp") or die;
+			exec @ARGV' env no_proxy=ping.test \
+				hbmon run --to http://ping.test/id -- true
 	END
 	run -0 unshare --map-root-user --net --mount sh -e inside
 	[[ $(paths) == */id/0 ]] || fail "$output"
@@ -241,7 +243,8 @@ warns()
 # bats test_tags=slow
 @test "hbmon run: a server that hangs delays the end of a job by 30 seconds at most" {
 	record
-	run -3 within_ideal_time 31 hbmon run --to "http://127.0.0.1:$port/hang/id" -- sh -c 'exit 3'
+	run -3 within_ideal_time 31 \
+		hbmon run --to "http://127.0.0.1:$port/hang/id" -- sh -c 'exit 3'
 	assert_output_has "cannot report the job's result: no response in time"
 }
 

@@ -10,8 +10,8 @@ setup()
 	setup_directory
 	export HOLDFAST_STORE=local:$PWD/store.db PATH=$PWD:$PATH
 	touch ledger
-	printf '%s\n' '#!/bin/sh' 'echo "$1" >>ledger' '[ ! -e "fail-$1" ] || exit "$(cat "fail-$1")"' \
-		>work
+	printf '%s\n' '#!/bin/sh' 'echo "$1" >>ledger' \
+		'[ ! -e "fail-$1" ] || exit "$(cat "fail-$1")"' >work
 	chmod +x work
 }
 
@@ -104,7 +104,8 @@ assert_ledger()
 }
 
 @test "assume-done: only a pattern that starts with an outer step's name enters that step" {
-	script "once step outer -c 'echo entered >>ledger; once step a -- work a; once step b -- work b'"
+	script "once step outer -c 'echo entered >>ledger
+		once step a -- work a; once step b -- work b'"
 	run -69 once --assume-done 'r/*/a' r -- sh -e script
 	assert_ledger
 	run -69 once --retries 1 --assume-done r/outer/a r -- sh -e script </dev/null

@@ -33,7 +33,8 @@ groups_requests()
 	run -120 once --store-timeout 60s b/200.crashed -c 'exit 120'
 	requests_at_most 25 once gc --store-timeout 60s --older 0 >deleted
 	sort - items <<<200.done | sed 's,^,b/,' | cmp - deleted
-	assert_equal "$(once list --store-timeout 60s | cut -f 1 | xargs)" 'b/200.crashed b/200.failed'
+	assert_equal "$(once list --store-timeout 60s | cut -f 1 | xargs)" \
+		'b/200.crashed b/200.failed'
 	once gc --store-timeout 60s --older 0 --crashed
 	run -1 paxosctl get --store-timeout 60s --prefix holdfast/once
 	# Each result claims the next item.

@@ -97,7 +97,9 @@ refuses()
 }
 
 @test "placeholders: {{.}} is text, but other doubled braces keep their item" {
-	assert_equal "$(once each -q 1 -- echo --format '{{.}}' '{{json .}}' <<<$'a.x\na.y\n.env')" \
+	local items=$'a.x\na.y\n.env'
+
+	assert_equal "$(once each -q 1 -- echo --format '{{.}}' '{{json .}}' <<<"$items")" \
 		"$(printf -- '--format {{.}} {{json .}} %s\n' a.x a.y .env)"
 	assert_equal "$(once each -q 2 -c 'echo "{{.}}" "$1"' <<<a.x)" '{{.}} a.x'
 	assert_equal "$(once each -q 3 -- echo '{{.}}{.}' '{{}}' '{{.},b}' '{a,{.}}' <<<a.x)" \

@@ -113,7 +113,8 @@ missing_items()
 }
 
 @test "missing output: a replay that cannot be written names every item that has any" {
-	local batch=(b -c 'if (($1 % 20 == 0)); then seq 20000; elif (($1 > 1)); then echo "$1"; fi')
+	local batch=(b -c
+		'if (($1 % 20 == 0)); then seq 20000; elif (($1 > 1)); then echo "$1"; fi')
 
 	seq 50 >items
 	once each "${batch[@]}" <items >/dev/null
@@ -218,7 +219,8 @@ missing_items()
 @test "output-dir: a file that the command writes or moves there stays, and the batch stops" {
 	local command
 
-	for command in 'sort -o "out/$1" "$1"' 'mv "$1" out' 'mv "$1" kept; ln -s ../kept "out/$1"'; do
+	for command in 'sort -o "out/$1" "$1"' 'mv "$1" out' \
+		'mv "$1" kept; ln -s ../kept "out/$1"'; do
 		rm -rf out
 		echo data | tee a >b
 		run_tool once each --output-dir out "b${#command}" -c "$command" <<<$'a\nb'

@@ -105,9 +105,11 @@ load ../../lib/batch
 	mkfifo pipe
 	for limit in 48:48 32:100; do
 		prlimit --nofile="$limit" once each -j 20 --max-out 0 "b$limit" \
-			-c 'head -c 99999 /dev/zero | tee /dev/stderr # $1' <items >pipe 2>errors 3>&- &
+			-c 'head -c 99999 /dev/zero | tee /dev/stderr # $1' \
+			<items >pipe 2>errors 3>&- &
 		{
-			wait_until 60 sh -c 'once list "$0" | cut -f 2 | uniq | paste -s | grep -qx done' \
+			wait_until 60 sh -c \
+				'once list "$0" | cut -f 2 | uniq | paste -s | grep -qx done' \
 				"b$limit/"
 			assert_equal "$(wc -c)" $((20 * 99999))
 		} <pipe

@@ -67,7 +67,8 @@ load ../../lib/runbook
 @test "recipes: a release may start slowly, but is rolled back after one later failure" {
 	local line port
 
-	line=$(doc_block wait-and-retry './roll-back' | sed 's/wait /&--interval 10ms --check-timeout 1m /g')
+	line=$(doc_block wait-and-retry './roll-back' |
+		sed 's/wait /&--interval 10ms --check-timeout 1m /g')
 	echo 'echo rolled-back >>effects' | install /dev/stdin roll-back
 	port=$(free_port)
 	python3 - "$port" 500 500 200 200 200 200 200 200 200 200 500 2>log 3>&- 4>&- <<-'END' &

@@ -88,7 +88,8 @@ failing()
 
 @test "paxosctl get --prefix: a compaction between two pages does not look like a missing key" {
 	start --data d
-	printf 'put key%s value\n' {1..11} | paxosctl txn --store-timeout 60s # the first page has ten keys
+	# The first page has ten keys.
+	printf 'put key%s value\n' {1..11} | paxosctl txn --store-timeout 60s
 	start_late_proxy "$HOLDFAST_STORE"
 	late_rule stall /kv/range
 	paxosctl get -s "$late_url" --store-timeout 60s --prefix key 2>errors 3>&- &

@@ -276,7 +276,8 @@ restore_at()
 	done
 	wait_until 60 paxosctl put -s "${all#,}" b 1
 	for HOLDFAST_STORE in ${all//,/ }; do
-		assert_equal "$(paxosctl get --store-timeout 60s --prefix '')" $'a\t2\nb\t1\nleased\t1'
+		assert_equal "$(paxosctl get --store-timeout 60s --prefix '')" \
+			$'a\t2\nb\t1\nleased\t1'
 	done
 	assert_equal "$(paxosctl member | cut -f 2 | sort | paste -s -d ' ')" 'a b c'
 	finish

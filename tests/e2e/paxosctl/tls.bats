@@ -46,14 +46,16 @@ setup()
 	paxosctl user grant-role "${tls[@]}" --store-timeout 1m root root
 	paxosctl auth enable "${tls[@]}" --store-timeout 1m
 	for workload in put watch; do
-		run_tool paxosctl bench "$workload" "${tls[@]}" --store-timeout 1m --clients 64 --duration 500ms
+		run_tool paxosctl bench "$workload" "${tls[@]}" --store-timeout 1m \
+			--clients 64 --duration 500ms
 		assert_status 0
 		assert_stderr_is ''
 	done
 	run -0 paxosctl snapshot "${tls[@]}" --store-timeout 1m backup
 	# The other members are reached only through their advertised URLs.
 	for name in b c; do
-		run -0 paxosctl move-leader "${tls[@]}" --store-timeout 1m -s "https://$net.1:2379" "$name"
+		run -0 paxosctl move-leader "${tls[@]}" --store-timeout 1m \
+			-s "https://$net.1:2379" "$name"
 	done
 	run_tool paxosctl put -s "http://$net.1:2379" a 1
 	assert_stderr_has 'https://'

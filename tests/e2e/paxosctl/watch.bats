@@ -177,7 +177,8 @@ end_tokens()
 	for kind in $(stores); do
 		start_with_users "$kind"
 		rm -f seen
-		paxosctl watch --store-timeout 1m --from-rev "$(paxosctl put --store-timeout 1m color red)" --count 2 color \
+		paxosctl watch --store-timeout 1m --count 2 \
+			--from-rev "$(paxosctl put --store-timeout 1m color red)" color \
 			>seen 2>errors 3>&- 4>&- &
 		watcher=$!
 		wait_until 60 test -s seen
@@ -267,7 +268,8 @@ has_more_logins_than()
 	needs_program etcd
 	echo secret >key
 	ETCD_AUTH_TOKEN=jwt,sign-method=HS256,priv-key=$PWD/key,ttl=1h start_with_users etcd
-	paxosctl watch --store-timeout 1m --from-rev "$(paxosctl put --store-timeout 1m color red)" --count 2 color \
+	paxosctl watch --store-timeout 1m --count 2 \
+		--from-rev "$(paxosctl put --store-timeout 1m color red)" color \
 		>seen 2>errors 3>&- 4>&- &
 	watcher=$!
 	wait_until 60 test -s seen
@@ -311,7 +313,8 @@ has_more_logins_than()
 	start_one
 	seq -f 'put k/%02g 1' 15 | paxosctl txn --store-timeout 1m # more than the first page
 	paxosctl watch --store-timeout 1m --now -p k/ --count 15 --exec 'echo "$PAXOSCTL_KEY"
-		paxosctl compact --store-timeout 1m "$(paxosctl put --store-timeout 1m other 1)" >/dev/null' >seen
+		paxosctl compact --store-timeout 1m \
+			"$(paxosctl put --store-timeout 1m other 1)" >/dev/null' >seen
 	assert_equal "$(cat seen)" "$(seq -f 'k/%02g' 15)"
 }
 

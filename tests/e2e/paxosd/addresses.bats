@@ -42,7 +42,8 @@ serve()
 	local host
 
 	for host; do
-		paxosctl put --store-timeout 5s -s "http://$net.$host:2379" "from-$host" yes || return 1
+		paxosctl put --store-timeout 5s -s "http://$net.$host:2379" \
+			"from-$host" yes || return 1
 	done
 }
 
@@ -67,7 +68,8 @@ accepts()
 	form_cluster
 	stop_member c
 	launch other 3 --new # occupies the old address
-	wait_until 120 paxosctl member update --store-timeout 5s -s "http://$net.1:2379" c "$net.4:2380"
+	wait_until 120 paxosctl member update --store-timeout 5s -s "http://$net.1:2379" \
+		c "$net.4:2380"
 	run_tool timeout 120 paxosd -n c -l "$net.4:2379" --cluster "$(list_at 1 2 3)"
 	assert_stderr_has 'if the address has changed'
 

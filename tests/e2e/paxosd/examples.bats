@@ -92,7 +92,8 @@ assert_no_temporary_files()
 	run -1 "$examples/make-credentials.sh" 10.0.0
 	assert_equal "$(stat -c %a ca.key paxosd.key member.pem root.pem jobs.pem | uniq)" 600
 	launch a 1 --new -k paxosd.key --tls-ca ca.pem --tls-cert member.pem
-	paxosctl put --store-timeout 1m -s "https://$net.1:2379" --tls-ca ca.pem --tls-cert root.pem color red
+	paxosctl put --store-timeout 1m -s "https://$net.1:2379" --tls-ca ca.pem \
+		--tls-cert root.pem color red
 }
 
 @test "examples: make-credentials.sh replaces nothing after a mistake" {

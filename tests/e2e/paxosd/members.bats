@@ -143,8 +143,10 @@ has_no_alarm()
 	url=http://$net.4:2380
 	curl -fsS "$HOLDFAST_STORE/v3/cluster/member/add" \
 		-d "{\"peerURLs\":[\"$url\"],\"isLearner\":true}"
-	assert_equal "$(paxosctl member --store-timeout 1m --json | jq -c "$filter")" "[null,[],[\"$url\"]]"
-	assert_equal "$(paxosctl member --store-timeout 1m | grep learner | cut -f 2-)" $'\tlearner\t\t'"$url"
+	assert_equal "$(paxosctl member --store-timeout 1m --json | jq -c "$filter")" \
+		"[null,[],[\"$url\"]]"
+	assert_equal "$(paxosctl member --store-timeout 1m | grep learner | cut -f 2-)" \
+		$'\tlearner\t\t'"$url"
 }
 
 @test "members: a member list creates a cluster only at a start that is marked as new" {
@@ -224,7 +226,8 @@ clients_find()
 		wait_until 60 clients_find "$net.1" "$net.2" "$net.3"
 		for move in 'c 4' 'a 5' 'b 6'; do
 			read -r name host <<<"$move"
-			wait_until 120 paxosctl member update --store-timeout 5s "$name" "$net.$host:2380"
+			wait_until 120 paxosctl member update --store-timeout 5s \
+				"$name" "$net.$host:2380"
 			stop_member "$name"
 			launch_by_log "$name" "$host"
 			HOLDFAST_STORE+=,http://$net.$host:2379

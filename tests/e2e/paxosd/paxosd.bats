@@ -94,8 +94,8 @@ raise_revision()
 	# The old values of these five keys alone exceed the quota.
 	start --data e --quota 8M
 	paxosctl put --store-timeout 1m first 1
-	paxosctl bench put --store-timeout 1m --key-count 5 --value-size 20000 --count 600 --rate 100 \
-		--no-progress |
+	paxosctl bench put --store-timeout 1m --key-count 5 --value-size 20000 --count 600 \
+		--rate 100 --no-progress |
 		tee result
 	grep -qx $'refused\t0' result
 	run_tool paxosctl alarm

@@ -61,7 +61,8 @@ launch_with_stale_member()
 	curl -sSN "$HOLDFAST_STORE/v3/maintenance/snapshot" -d '{}' >unread 8>&- 3>&- 4>&- &
 	reader=$!
 	head -c 1000 <&8 >begun
-	paxosctl snapshot --store-timeout 1m -s "$HOLDFAST_STORE,http://$net.3:2379" saved &>printed 3>&- 4>&- &
+	paxosctl snapshot --store-timeout 1m -s "$HOLDFAST_STORE,http://$net.3:2379" saved \
+		&>printed 3>&- 4>&- &
 	saving=$!
 	wait_until 120 test -s printed
 	kill "$reader"

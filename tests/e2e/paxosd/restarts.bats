@@ -23,7 +23,8 @@ put_megabytes()
 	local number
 
 	for number in $(seq "$1"); do
-		head -c 1000000 /dev/zero | paxosctl put --store-timeout 1m "large$number" >/dev/null
+		head -c 1000000 /dev/zero |
+			paxosctl put --store-timeout 1m "large$number" >/dev/null
 	done
 }
 

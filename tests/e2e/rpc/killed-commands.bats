@@ -13,15 +13,16 @@ has_exited()
 	! grep -qs '^State:.[^Z]' "/proc/$1/status"
 }
 
-# serve_script WORKER [LAUNCHER]: serve a method whose first call starts WORKER and is killed. A later
-# call prints whether that worker still runs.
+# serve_script WORKER [LAUNCHER]: serve a method whose first call starts WORKER and is killed.
+# A later call prints whether that worker still runs.
 serve_script()
 {
 	printf '%s\n' "$(<"$HOLDFAST_SOURCE/tests/lib/hold.sh")" "$1" >worker
 	cat >./command <<-END
 		$(<"$HOLDFAST_SOURCE/tests/lib/hold.sh")
 		if [ -e worker.pid ]; then
-			grep -qs '^State:.[^Z]' "/proc/\$(cat worker.pid)/status" && echo beside || echo after
+			grep -qs '^State:.[^Z]' "/proc/\$(cat worker.pid)/status" &&
+				echo beside || echo after
 			exit
 		fi
 		echo \$\$ >command.pid
@@ -55,7 +56,9 @@ call_killed()
 }
 
 @test "rpc: the child of a killed command may finish within the grace period" {
-	serve_script 'echo $$ >worker.pid; hold; sleep 1.2; echo completed'
+	mkfifo never
+	# The time that the child takes is what this test is about.
+	serve_script 'echo $$ >worker.pid; hold; bash -c "read -rt 1.2 <>never"; echo completed'
 	for key in '' -ifirst; do
 		call_killed ${key:+"$key"}
 		touch go

@@ -78,7 +78,8 @@ sets_failover_wait()
 # bats test_tags=ci
 @test "stores: health reports an unreachable database without its password" {
 	for scheme in postgres redis; do
-		run_tool paxosctl health --store-timeout 200ms -s "$scheme://app:s3cret@127.0.0.1:1/0"
+		run_tool paxosctl health --store-timeout 200ms \
+			-s "$scheme://app:s3cret@127.0.0.1:1/0"
 		assert_status 69
 		assert_output_has down
 		[[ $output$stderr != *s3cret* ]]

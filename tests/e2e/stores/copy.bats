@@ -365,7 +365,10 @@ finish_copy()
 	paxosctl put -s "$a" --store-timeout 1m --lease "$lease" early 1 || :
 	paxosctl put -s "$a" --store-timeout 1m --lease "$lease" "$unwritten-late" 2 || :
 	begin_copy "$a" "$b"
-	is_gone() { ! paxosctl get -s "$a" --store-timeout 1m early && ! paxosctl get -s "$b" --store-timeout 1m early; }
+	is_gone() {
+		! paxosctl get -s "$a" --store-timeout 1m early &&
+			! paxosctl get -s "$b" --store-timeout 1m early
+	}
 	wait_until 60 is_gone
 	finish_copy
 	[ "$status" = 0 ]
@@ -441,10 +444,13 @@ finish_copy()
 	on "$source" paxosctl put --store-timeout 1m a 1
 	on "$source" paxosctl user add --store-timeout 1m root --role root <<<first-secret
 	on "$source" paxosctl auth enable --store-timeout 1m
-	on "$url" paxosctl user add --store-timeout 1m --tls-ca ca.pem root --role root <<<second-secret
+	on "$url" paxosctl user add --store-timeout 1m --tls-ca ca.pem root --role root \
+		<<<second-secret
 	on "$url" paxosctl role add --store-timeout 1m --tls-ca ca.pem all
-	on "$url" paxosctl role grant-permission --store-timeout 1m --tls-ca ca.pem --all all readwrite
-	on "$url" paxosctl user add --store-timeout 1m --tls-ca ca.pem jobs --role all <<<third-secret
+	on "$url" paxosctl role grant-permission --store-timeout 1m --tls-ca ca.pem \
+		--all all readwrite
+	on "$url" paxosctl user add --store-timeout 1m --tls-ca ca.pem jobs --role all \
+		<<<third-secret
 	on "$url" paxosctl auth enable --store-timeout 1m --tls-ca ca.pem
 	export HOLDFAST_USER=root:first-secret
 	run -77 paxosctl copy --to-tls-ca ca.pem "$source" "$url"

@@ -147,7 +147,8 @@ revives_no_lock()
 # revoke_lease_of PREFIX: revoke the lease of the newest key with this prefix.
 revoke_lease_of()
 {
-	paxosctl lease revoke --store-timeout 60s "$(paxosctl get --store-timeout 60s --prefix --json "$1" |
+	paxosctl lease revoke --store-timeout 60s \
+		"$(paxosctl get --store-timeout 60s --prefix --json "$1" |
 		jq -rs 'max_by(.create_revision).lease')"
 }
 

@@ -50,7 +50,8 @@ check_listings()
 	lists "$count" dcount list --store-timeout 1m
 	lists "$count" paxosctl get --store-timeout 1m --prefix holdfast/count/
 	lists "$count" paxosctl get --store-timeout 1m --prefix --keys-only holdfast/count/
-	lists "$count" paxosctl watch --store-timeout 1m --prefix --now --count "$count" holdfast/count/
+	lists "$count" paxosctl watch --store-timeout 1m --prefix --now --count "$count" \
+		holdfast/count/
 
 	fill "$count" holdfast/lock/ $'\t0000000000000001' $'0\t0\t1\thost\t1\t1\tcommand'
 	lists "$count" dlock list --store-timeout 1m

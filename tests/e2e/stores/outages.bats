@@ -242,7 +242,8 @@ lapse_lock()
 	assert_job_status "$holder" 121
 	grep -q 'another process has taken' dlock.err
 
-	run -121 dlock --store-timeout 60s -T 60s --keep-running broken -- dlock break --store-timeout 60s broken
+	run -121 dlock --store-timeout 60s -T 60s --keep-running broken -- \
+		dlock break --store-timeout 60s broken
 }
 
 # bats test_tags=ci
@@ -289,7 +290,10 @@ lapse_lock()
 		kill -STOP "$holder"
 		dlock break --store-timeout 60s "$name" 3>&- &
 		breaker=$!
-		entry() { paxosctl get --store-timeout 60s --json --prefix "holdfast/lock/$name" | jq -r ".$1"; }
+		entry() {
+			paxosctl get --store-timeout 60s --json --prefix "holdfast/lock/$name" |
+				jq -r ".$1"
+		}
 		is_notified() { [ "$(entry version)" = 2 ]; }
 		wait_until 60 is_notified
 		kill "$breaker"

@@ -70,5 +70,6 @@ check_must_exist()
 @test "store URLs: must_exist keeps a PostgreSQL store from being created" {
 	any_store_start postgres
 	check_must_exist "$STORE"
-	assert_equal "$(dcount next --store-timeout 60s -s "$STORE?user=app&must_exist=yes&sslmode=disable" n)" 3
+	assert_equal "$(dcount next --store-timeout 60s \
+		-s "$STORE?user=app&must_exist=yes&sslmode=disable" n)" 3
 }

@@ -62,13 +62,15 @@ is_waiting_for_standby()
 	hosts=127.0.0.1:$hung_port
 	hang full
 	hosts+=,127.0.0.1:$hung_port,127.0.0.1:$port
-	run_tool paxosctl get -s "postgres://app@$hosts/app?connect_timeout=1" --store-timeout 120s key
+	run_tool paxosctl get -s "postgres://app@$hosts/app?connect_timeout=1" \
+		--store-timeout 120s key
 	assert_output_is value
 }
 
 @test "postgres connection: a single server that hangs is a timeout" {
 	hang
-	run_tool paxosctl put -s "postgres://app@127.0.0.1:$hung_port/app" --store-timeout 200ms key other
+	run_tool paxosctl put -s "postgres://app@127.0.0.1:$hung_port/app" \
+		--store-timeout 200ms key other
 	assert_status 69
 	assert_stderr_has "cannot connect to 127.0.0.1, port $hung_port: timed out"
 }
@@ -103,7 +105,8 @@ while True:
 		run_tool paxosctl get -s postgresql:// --store-timeout 60s key
 	assert_output_is value
 	printf '%s\n' '[locks]' host=127.0.0.1,127.0.0.1 "port=1,$port" user=app >services
-	PGSERVICEFILE=services run_tool paxosctl get -s 'postgres://?service=locks' --store-timeout 60s key
+	PGSERVICEFILE=services run_tool paxosctl get -s 'postgres://?service=locks' \
+		--store-timeout 60s key
 	assert_output_is value
 }
 

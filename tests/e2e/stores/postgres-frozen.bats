@@ -12,7 +12,8 @@ setup_file()
 	postgres_add_pgbouncer
 	# Together, these are far larger than the buffers of the sockets.
 	for i in 1 2 3 4 5 6; do
-		head -c 500000 /dev/zero | tr '\0' x | paxosctl put -s "$STORE" --store-timeout 60s "large$i"
+		head -c 500000 /dev/zero | tr '\0' x |
+			paxosctl put -s "$STORE" --store-timeout 60s "large$i"
 	done
 }
 
@@ -94,7 +95,8 @@ assert_harmless()
 	run_tool paxosctl put -s "$proxy" --store-timeout 60s key committed
 	assert_status 120
 	for _ in 1 2 3; do # once for each session of the pool
-		assert_equal "$(paxosctl get -s "$PGBOUNCER_STORE" --store-timeout 60s key)" committed
+		assert_equal "$(paxosctl get -s "$PGBOUNCER_STORE" --store-timeout 60s key)" \
+			committed
 	done
 }
 

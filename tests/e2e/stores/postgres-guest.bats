@@ -137,7 +137,8 @@ assert_no_number()
 	dump_and_drop
 	HOLDFAST_STORE="$STORE?must_exist=yes"
 	assert_no_number 'does not exist'
-	reads 69 dcount get -s "$STORE?user=app&must_exist=yes&sslmode=disable" --store-timeout 60s invoice
+	reads 69 dcount get -s "$STORE?user=app&must_exist=yes&sslmode=disable" \
+		--store-timeout 60s invoice
 	reads 69 paxosctl health --store-timeout 60s
 
 	postgres_psql "$STORE" -f pre-data

@@ -101,7 +101,8 @@ assert_cheap()
 	done
 	paxosctl del --store-timeout 60s "${long}c"
 	assert_equal "$(paxosctl get --store-timeout 60s "${long}b")" b
-	assert_equal "$(paxosctl get --store-timeout 60s --prefix "$long" | cut -f 2 | paste -s)" $'a\tb'
+	assert_equal "$(paxosctl get --store-timeout 60s --prefix "$long" | cut -f 2 | paste -s)" \
+		$'a\tb'
 }
 
 # bats test_tags=ci

@@ -276,7 +276,8 @@ documented_grants()
 	assert_fails 77 '.pgpass'
 	run_tool paxosctl put -s "${GUEST/@/-wrong@}" --store-timeout 60s key value
 	assert_fails 77 'password authentication failed for user "guest"'
-	run_tool paxosctl put -s "$HOLDFAST_STORE?password=$PASSWORD-wrong" --store-timeout 60s key value
+	run_tool paxosctl put -s "$HOLDFAST_STORE?password=$PASSWORD-wrong" \
+		--store-timeout 60s key value
 	assert_fails 77 'password authentication failed for user "guest"'
 
 	paxosctl put -s "$GUEST" --store-timeout 60s key value
@@ -287,7 +288,8 @@ documented_grants()
 
 # bats test_tags=slow,ci
 @test "postgres: sslmode=verify-full verifies the server's certificate and name" {
-	within_ideal_time 60 run_tool paxosctl put -s "$STORE?sslmode=require" --store-timeout 3s key value
+	within_ideal_time 60 \
+		run_tool paxosctl put -s "$STORE?sslmode=require" --store-timeout 3s key value
 	assert_fails 69 'server does not support SSL'
 	make_ca ca
 	make_ca other
@@ -301,7 +303,8 @@ documented_grants()
 	paxosctl put -s "$STORE?$verified/ca.pem" --store-timeout 60s key value
 	run_tool paxosctl get -s "$GUEST?$verified/other.pem" --store-timeout 60s key
 	assert_fails 77 'certificate verify failed'
-	run_tool paxosctl get -s "${GUEST/127.0.0.1/localhost}?$verified/ca.pem" --store-timeout 60s key
+	run_tool paxosctl get -s "${GUEST/127.0.0.1/localhost}?$verified/ca.pem" \
+		--store-timeout 60s key
 	assert_fails 77 'does not match host name'
 	postgres_set ssl off
 }
@@ -331,7 +334,8 @@ documented_grants()
 	done
 
 	url=$(postgres_url standby primary)
-	assert_equal "$(paxosctl get -s "${url/@/@127.0.0.1:$(free_port),}" --store-timeout 60s key)" value
+	assert_equal "$(paxosctl get -s "${url/@/@127.0.0.1:$(free_port),}" \
+		--store-timeout 60s key)" value
 	postgres_shut_down standby
 }
 

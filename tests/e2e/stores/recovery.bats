@@ -66,7 +66,8 @@ lost_slot()
 	dlock -T 6s --slots 2 pool -- sh -c 'touch held; exec tail -f /dev/null' 3>&- &
 	holder=$!
 	wait_until 60 test -e held
-	paxosctl del --store-timeout 60s $'holdfast/lock-slot/pool\t0000000000' || : # it may have expired
+	# It may have expired.
+	paxosctl del --store-timeout 60s $'holdfast/lock-slot/pool\t0000000000' || :
 	wait "$holder" || result=$?
 	[ "$result" = 121 ]
 }

@@ -104,7 +104,8 @@ prepare_tls()
 	for url in "$STORE" "rediss://127.0.0.1:$port"; do
 		head -c 1000000 /dev/urandom >value
 		HOLDFAST_TLS_CA=ca.pem paxosctl put --store-timeout 60s -s "$url" key <value
-		HOLDFAST_TLS_CA=ca.pem paxosctl get --store-timeout 60s -s "$url" key | cmp -n 1000000 - value
+		HOLDFAST_TLS_CA=ca.pem paxosctl get --store-timeout 60s -s "$url" key |
+			cmp -n 1000000 - value
 	done
 }
 
@@ -393,8 +394,11 @@ prepare_tls()
 # Start a watch through the sentinel, and wait until it has delivered a change.
 start_watch()
 {
-	paxosctl watch --store-timeout 60s -s "$(redis_sentinel_url sentinel)" key >events 2>&1 3>&- 4>&- &
-	change_is_seen() { paxosctl put --store-timeout 60s -s "$STORE" key value && test -s events; }
+	paxosctl watch --store-timeout 60s -s "$(redis_sentinel_url sentinel)" key \
+		>events 2>&1 3>&- 4>&- &
+	change_is_seen() {
+		paxosctl put --store-timeout 60s -s "$STORE" key value && test -s events
+	}
 	wait_until 60 change_is_seen
 }
 

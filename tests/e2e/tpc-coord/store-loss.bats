@@ -159,7 +159,8 @@ tear()
 
 	crash_before 'COMMIT PREPARED' torn
 	rm -r A
-	key=$(paxosctl get --store-timeout 60s --prefix --keys-only holdfast/tpc/decided/ | grep torn)
+	key=$(paxosctl get --store-timeout 60s --prefix --keys-only holdfast/tpc/decided/ |
+		grep torn)
 	paxosctl del --store-timeout 60s "$key"
 	back_up
 	pg "commit prepared '$(prepared | head -n 1)'"
@@ -223,7 +224,8 @@ check_recovery()
 	any_store_start paxosd
 	crash_before 'COMMIT PREPARED' stored lost
 	crash_before 'COMMIT PREPARED' logged
-	key=$(paxosctl get --store-timeout 60s --prefix --keys-only holdfast/tpc/decided/ | grep logged)
+	key=$(paxosctl get --store-timeout 60s --prefix --keys-only holdfast/tpc/decided/ |
+		grep logged)
 	paxosctl del --store-timeout 60s "$key"
 	back_up
 	HOLDFAST_STORE=local: tpc-coord recover --log A
@@ -294,7 +296,7 @@ check_write_back()
 	check_write_back redis
 }
 
-@test "store loss: names come back from the archive, unless they are expired or of another namespace" {
+@test "store loss: names come back from the archive, unless expired or of another namespace" {
 	any_store_start redis
 	back_up
 	OLD_CLOCK=$PWD/old LD_PRELOAD=$PWD/old_clock.so \
@@ -343,7 +345,7 @@ check_write_back()
 	has 1 1 0
 }
 
-@test "store loss: a host without a list of participants writes back, and needs no store otherwise" {
+@test "store loss: a host without a participant list writes back, and needs no store otherwise" {
 	any_store_start redis
 	back_up
 	tpc-coord run --log A --id logged plan
