@@ -132,7 +132,9 @@ documented_grants()
 	assert_fails 77 'permission denied for database app'
 	assert_stderr_has 'paxosctl schema'
 	postgres_sql 'CREATE SCHEMA holdfast AUTHORIZATION guest'
+	postgres_sql 'REVOKE SELECT ON pg_roles FROM PUBLIC' # as on a hardened server
 	dlock -s "$GUEST" --store-timeout 60s -T 60s job -- true
+	postgres_sql 'GRANT SELECT ON pg_roles TO PUBLIC'
 }
 
 @test "postgres: no code runs from a schema that an untrusted role owns" {
