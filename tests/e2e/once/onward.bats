@@ -113,7 +113,8 @@ approve()
 
 @test "forget: an inner step takes the later approvals inside and after its outer step" {
 	runbook <<-'END'
-		once step make -c 'once step build -- act build; once step ok --manual --time-limit 1ms'
+		once step make -c 'once step build -- act build
+			once step ok --manual --time-limit 1ms'
 		once step ship -c 'once step ok --manual --time-limit 1ms; act ship'
 	END
 	approve make/ok
@@ -148,7 +149,8 @@ approve()
 	approve approve
 	touch ship.fail sign.fail
 	call 1
-	sed -i '/step build/a once step scan -- act scan; once step pack -- once step sign -- act sign' runbook
+	sed -i -e '/step build/a once step scan -- act scan' \
+		-e '/step build/a once step pack -- once step sign -- act sign' runbook
 	# The order must be true even though this call never reaches the steps after the new ones.
 	call 1 --diverge approve --diverge ship
 	steps_are build:done scan:done pack:failed pack/sign:failed approve:done ship:failed
