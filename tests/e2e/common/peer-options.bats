@@ -136,7 +136,8 @@ advises()
 
 @test "peers: options of wait-for-it, wait-on and wait4x that hbmon wait lacks" {
 	advises 'hbmon wait' 'unix:socket -- touch ran' <<-'END'
-		-h db, --host=db, -p 5432, --port=5432, -s, --strict | tcp://HOST:PORT
+		-h db, --host=db, -p 5432, --port=5432 | tcp://HOST:PORT
+		-s, --strict | omit
 		-q, --quiet | 2>/dev/null
 		-t 60000, --timeout 60000 | -t 5m
 		-i 500, --backoff-policy exponential | --interval 500ms
