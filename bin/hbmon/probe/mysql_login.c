@@ -11,17 +11,14 @@
 #include <netdb.h>
 #include <poll.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <sys/un.h>
 
 #include "base/assert.h"
 #include "base/num.h"
 #include "base/printable.h"
 #include "net/dial.h"
 #include "net/socket.h"
-#include "net/sql/mariadb_library.h"
+#include "net/sql/mariadb_faults.h"
 #include "os/clock.h"
-#include "os/fd.h"
 #include "bin/hbmon/probe/probe_attempt.h"
 
 #include "base/banned.h"
@@ -84,24 +81,6 @@ static struct probe_result explain(MYSQL *db, const char *user)
 	return result;
 }
 
-/*
- * Return whether the greeting that waits in the socket offers TLS. libmariadb must not be asked for
- * TLS otherwise: its plugin caching_sha2_password would then send the password in clear.
- */
-static bool offers_tls(int fd)
-{
-	constexpr size_t version_at = 5; /* after the header, and the number of the protocol */
-	constexpr size_t flags_distance = 14; /* from the NUL that ends the server's version */
-	char greeting[256];
-	const ssize_t size = recv(fd, greeting, sizeof(greeting), MSG_PEEK | MSG_DONTWAIT);
-	size_t at = version_at;
-
-	if (size <= (ssize_t)version_at)
-		return false;
-	at += strnlen(greeting + at, (size_t)size - at) + flags_distance;
-	return at + 1 < (size_t)size && ((uint8_t)greeting[at + 1] << 8 & CLIENT_SSL) != 0;
-}
-
 static MYSQL *new_handle(bool is_socket)
 {
 	const unsigned protocol = is_socket ? MYSQL_PROTOCOL_SOCKET : MYSQL_PROTOCOL_TCP;
@@ -113,7 +92,7 @@ static MYSQL *new_handle(bool is_socket)
 	(void)my->mysql_options(db, MYSQL_OPT_PROTOCOL, &protocol);
 	(void)my->mysql_options(db, MARIADB_OPT_RESTRICTED_AUTH, PLUGINS);
 	(void)my->mysql_options(db, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &(my_bool){ 0 });
-	(void)my->mysql_options(db, MYSQL_OPT_SSL_ENFORCE, &(my_bool){ is_socket });
+	(void)my->mysql_options(db, MYSQL_OPT_SSL_ENFORCE, &(my_bool){ 1 });
 	return db;
 }
 
@@ -142,30 +121,13 @@ static struct probe_result conclude(MYSQL *db, bool is_connected, const char *us
 	return result;
 }
 
-/*
- * Return the error with which a connection would fail at once, or 0. After such an error,
- * libmariadb closes its socket twice, which may close a descriptor that another thread has just
- * opened. Connecting a datagram socket finds the same errors, and sends nothing.
- */
-static int predict_error(const struct sockaddr *address, socklen_t size)
-{
-	const int fd = socket(address->sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	const int r = fd >= 0 && connect(fd, address, size) == 0 ? 0 : -errno;
-
-	fd_release(fd);
-	return r == -EPROTOTYPE ? 0 : r; /* a Unix socket for streams is there */
-}
-
 static struct probe_result log_in_locally(const struct mysql_login *login,
 					  const struct sql_wait *wait)
 {
-	struct sockaddr_un address = { .sun_family = AF_UNIX };
 	MYSQL *db, *connected = NULL;
 	struct err err;
-	int r;
+	int r = mariadb_faults_predict_unix(login->server);
 
-	(void)snprintf(address.sun_path, sizeof(address.sun_path), "%s", login->server);
-	r = predict_error((const struct sockaddr *)&address, sizeof(address));
 	if (r < 0) {
 		(void)err_set_errno(&err, r);
 		return failure(CAUSE_REFUSED, span_str(err.text));
@@ -200,7 +162,7 @@ static bool log_in_at(const struct mysql_login *login, const struct address *add
 {
 	char host[NI_MAXHOST] = "";
 	MYSQL *db, *connected = NULL;
-	int events, r = predict_error(address_sockaddr(address), address->size);
+	int events, r = mariadb_faults_predict_tcp(address);
 
 	if (r < 0) {
 		*result = probe_attempt_explain(address, r, /* is_from_network */ false);
@@ -217,8 +179,7 @@ static bool log_in_at(const struct mysql_login *login, const struct address *add
 		*result = probe_attempt_explain(address, r, /* is_from_network */ true);
 		return r == -EINTR; /* the login is cancelled, so try no other address */
 	}
-	(void)my->mysql_options(db, MYSQL_OPT_SSL_ENFORCE,
-				&(my_bool){ offers_tls(my->mysql_get_socket(db)) });
+	(void)mariadb_faults_match_tls(db); /* the server has replied */
 	complete(db, events, &connected, wait);
 	*result = conclude(db, connected != NULL, login->user);
 	return true;
