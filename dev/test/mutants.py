@@ -8,7 +8,7 @@ import collections
 import re
 
 PROMISES = ["sync", "compare", "status", "permission"]
-KINDS = [*PROMISES, "statement", "operator"]
+KINDS = [*PROMISES, "statement", "operator", "condition"]
 
 SYNC = re.compile(r"f(data)?sync|syncfs|fd_sync\w*|file_sync_\w+|file_syncs_end|file_batch_syncfs"
                   r"|directory_batch_sync\w*|sync_(?!run|file_range)\w+|call_syncfs|wal_sync_run"
@@ -106,20 +106,52 @@ def guards(file, code, start, end):
                                                  (close, "))")]
 
 
+def left_operand(code, tokens, i, level):
+    """Return where the operand before tokens[i] starts, whose operators bind above level."""
+    left, end = extent(reversed(tokens[:i]), level, ")]}", "([{").end(), tokens[i].start()
+    # The operand does not include a preceding block, label or `if (...)`.
+    for boundary in re.compile(r"[)}:]\s*\n\t+(?=[\w*(])").finditer(code, left, end):
+        left = boundary.end()
+    return end - len(code[left:end].lstrip())
+
+
 def operators(code, start, end):
     tokens = list(TOKEN.finditer(code, start, end))
     for i, token in enumerate(tokens):
         if token[0] in SWAPS:
             level = PRECEDENCE[token[0]]
-            left = extent(reversed(tokens[:i]), level - 1, ")]}", "([{").end()
-            # The operand does not include a preceding block, label or `if (...)`.
-            for boundary in re.compile(r"[)}:]\s*\n\t+(?=[\w*(])").finditer(code, left,
-                                                                           token.start()):
-                left = boundary.end()
-            left += re.match(r"\s*", code[left:token.start()]).end()
             yield "operator", f"{token[0]} to {SWAPS[token[0]]}", [
-                (left, "MUTANT_SWAP(@, ("), (token.start(), "), "),
-                (token.end(), f", {SWAPS[token[0]]}, ("), (end_of(code, token.end(), level), "))")]
+                (left_operand(code, tokens, i, level - 1), "MUTANT_SWAP(@, ("),
+                (token.start(), "), "), (token.end(), f", {SWAPS[token[0]]}, ("),
+                (end_of(code, token.end(), level), "))")]
+
+
+def terms(code, start, end):
+    """Yield where each term of a condition starts and ends, and the values to take it for."""
+    tokens, single = list(TOKEN.finditer(code, start, end)), PRECEDENCE["&&"]
+    for i, token in enumerate(tokens):
+        if token[0] in ("&&", "||"):
+            level, values = PRECEDENCE[token[0]], [int(token[0] == "&&")]
+            yield left_operand(code, tokens, i, level), token.start(), values
+            yield token.end(), end_of(code, token.end(), level), values
+        elif token[0] == "if":
+            first = tokens[i + 1].end()
+            close = end_of(code, first)
+            if close == end_of(code, first, PRECEDENCE["||"]):
+                yield first, close, [0, 1] if close == end_of(code, first, single) else [0]
+        elif token[0] == "?":
+            first = left_operand(code, tokens, i, PRECEDENCE["?"])
+            if first == left_operand(code, tokens, i, single):
+                yield first, token.start(), [0, 1]
+
+
+def conditions(code, start, end):
+    # The middle term of `a && b && c` is found twice.
+    found = {(close - len(code[first:close].lstrip()), first + len(code[first:close].rstrip()), v)
+             for first, close, values in terms(code, start, end) for v in values}
+    for first, close, value in sorted(found):
+        yield "condition", f"taken for {['false', 'true'][value]}", [
+            (first, f"mutant_force(@, {value}, !!("), (close, "))")]
 
 
 def find(file, text):
@@ -129,7 +161,8 @@ def find(file, text):
         body = code.index("\n{\n", function.start()), function.end()
         for kind, change, edits in [*calls(file, code, *body), *guards(file, code, *body),
                                     *results(file, code, *body, "bool" in function[1].split()),
-                                    *statements(code, *body), *operators(code, *body)]:
+                                    *statements(code, *body), *operators(code, *body),
+                                    *conditions(code, *body)]:
             start, end = edits[0][0], edits[-1][0]
             name = f"{file} {function[2]}: {change}: {' '.join(text[start:end].split())}"
             seen[name] += 1

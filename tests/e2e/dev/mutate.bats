@@ -21,3 +21,12 @@ setup()
 	assert_output_has $'sync\t5\tlib/a.c save: skip: fd_sync(fd)\n'
 	assert_output_has '0 status  0 permission  0 statement  1 operator'
 }
+
+@test "mutate: each term of a condition is removed once, and a single term in both directions" {
+	printf '%b\n' 'int f(void)' '{' '\tif (a && g(b, c) && (d ||' '\t\te))' '\t\treturn 1;' \
+		'\tif (h)' '\t\treturn 2;' '\treturn i == 0 ? 3 : 4;' '}' >lib/a.c
+	run_tool "$HOLDFAST_SOURCE/dev/test/mutate" --list --kind=condition lib
+	assert_equal "$(sed -n 's/.*taken for //p' <<<"$output")" "$(printf '%s\n' 'true: a' \
+		'false: a && g(b, c) && (d || e)' 'true: g(b, c)' 'true: (d || e)' 'false: d' \
+		'false: e' 'false: h' 'true: h' 'false: i == 0' 'true: i == 0')"
+}
