@@ -74,6 +74,7 @@ make_directories()
 	run -1 once each -q b -c '(($1 > 1)) || exit 3' <items
 	assert_output_has 'not done: 1 (status 3)'
 	assert_output_has 'once forget b/1'
+	run -122 once each b -- true <items
 	once each unset -c ': "${DB-}" "$1"' <items
 	DB=a run -122 once each unset -c ': "${DB-}" "$1"' <items
 	DB=a once each --diverge '*' unset -c ': "${DB-}" "$1"' <items
@@ -230,4 +231,12 @@ make_directories()
 	assert_output_has 'to go on despite failures, add --max-failures 0'
 	run -64 once each "$(printf '%0222d' 0)" -- true <<<a
 	run -64 once each ignored -c 'act fixed' <<<a
+}
+
+@test "runbooks: an item whose key is a finished runbook is done, and an expired one is new" {
+	once --keep-for 1h b/a -- once step one -- true
+	each 0 a --diverge '*'
+	effects_are
+	FIXED_CLOCK=$((EPOCHSECONDS + 86400)) with_clock fixed_clock each 0 a
+	effects_are a
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # How long results and their output are kept.
-# shellcheck disable=SC2016 # the variables of commands are expanded by their own shell
+# shellcheck disable=SC2016,SC2154 # commands expand their own variables; helpers set others
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -68,7 +68,9 @@ age()
 	run -3 once --keep 3 answered -c 'exit 3'
 	run -1 once failed -- false
 	once --keep-for 0 forever -- true
+	run -1 once --keep-for 0 forever-failed -- false
 	once --keep-for 90d limited -- once step a -- true
+	run -1 once --keep-for 90d limited-failed -- false
 	once --slot month billing -- true
 	age 29
 	assert_no_output once gc
@@ -76,9 +78,9 @@ age()
 	assert_equal "$(once gc)" failed
 	[[ $(once gc --older 30d billing) = billing.* ]]
 	age 60
-	assert_equal "$(once gc)" limited
+	assert_equal "$(once gc | xargs)" 'limited limited-failed'
 	assert_equal "$(once status -j forever | jq .until)" null
-	assert_equal "$(once gc --older 30d | xargs)" 'answered forever plain'
+	assert_equal "$(once gc --older 30d | xargs)" 'answered forever forever-failed plain'
 	assert_no_output -1 paxosctl get --prefix holdfast/once
 }
 
@@ -118,4 +120,14 @@ age()
 	assert_output_is $'a\nc'
 	assert_stderr_has 'once: b: '
 	paxosctl get holdfast/once/b
+}
+
+@test "once: gc never deletes the record of a command that is running" {
+	runbook <<<'act a'
+	hold_at a
+	assert_no_output once gc --older 0 --crashed
+	call 75 -n
+	rm a.hold
+	assert_job_status "$run_pid" 0
+	effects_are a
 }

@@ -185,3 +185,24 @@ load ../../lib/runbook
 	run -74 once --status-fd 5 r -- true 5>/dev/full
 	run_is 'done'
 }
+
+# outcome_is STATUS 'RESULT CODE' ARG...
+outcome_is()
+{
+	run_tool once --status-fd 5 "${@:3}" 5>outcome
+	assert_status "$1"
+	assert_equal "$(jq -r '"\(.result) \(.code)"' outcome)" "$2"
+}
+
+@test "--status-fd: the code is 0 only if the command has succeeded, now or earlier" {
+	outcome_is 0 'ran 0' r -- true
+	outcome_is 0 'replayed 0' r -- true
+	outcome_is 122 'reused null' r -- false
+	outcome_is 3 'ran 3' failed -c 'exit 3'
+	outcome_is 120 'crashed 120' crashed -c 'exit 120'
+	outcome_is 120 'crashed null' crashed -c 'exit 120'
+}
+
+@test "--status-fd: a failure to write the outcome does not hide the command's failure" {
+	run -3 once --status-fd 5 r -c 'exit 3' 5>/dev/full
+}
