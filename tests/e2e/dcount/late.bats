@@ -274,3 +274,69 @@ start_limit()
 	assert_job_status "$caller" 1
 	run -1 dcount limit --store-timeout 1m --per 1h --id first --keep-for 0 mail 1
 }
+
+# start_del FAULT: start a deletion of the counter c whose first request meets this fault, and wait
+# until it retries. The retries are refused until late_reset.
+start_del()
+{
+	late_rule "$1" /txn
+	late_rule refuse /txn 0 1000000
+	dcount del -s "$late_url" --store-timeout 1h c 3>&- 4>&- &
+	caller=$!
+	wait_until 60 grep -q '^refuse ' "$late_log"
+}
+
+@test "dcount del: after a lost response, a retry does not delete a new counter" {
+	dcount incr c
+	start_del lose
+	dcount set c 7
+	late_reset
+	assert_job_status "$caller" 0
+	assert_equal "$(dcount get c)" 7
+}
+
+@test "dcount del: the status is 120 if a counter that can expire has been replaced meanwhile" {
+	local change
+
+	for change in 'incr --ttl 1h c' 'limit --per 1h c 5'; do
+		start_late_proxy "$store_url"
+		# shellcheck disable=SC2086
+		dcount $change
+		start_del hold
+		end_window
+		dcount set c 7
+		late_reset
+		assert_job_status "$caller" 120
+		assert_equal "$(dcount get c)" 7
+		dcount del c
+	done
+}
+
+@test "dcount del: it deletes the IDs of a counter that expires while a request is lost" {
+	dcount incr --ttl 1h --id first --keep-for 0 c
+	start_del hold
+	end_window
+	late_reset
+	assert_job_status "$caller" 0
+	dcount incr --id first c
+	assert_equal "$(dcount get c)" 1
+}
+
+@test "dcount del: it deletes a window that has got a new entry while a request was lost" {
+	dcount limit --per 1h c 5
+	start_del hold
+	dcount limit --per 1h c 5
+	late_reset
+	assert_job_status "$caller" 0
+	assert_equal "$(dcount get c)" 0
+}
+
+@test "dcount del: it deletes a counter that was replaced before any request got through" {
+	dcount incr c
+	start_del refuse
+	dcount del c
+	dcount set c 7
+	late_reset
+	assert_job_status "$caller" 0
+	assert_equal "$(dcount get c)" 0
+}
