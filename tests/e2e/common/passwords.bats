@@ -95,6 +95,9 @@ assert_hidden()
 	start_databases
 	printf 'ledger %s password=secret\n\tcreate table t ()\n' "$pg_address" >plan
 	tpc-coord run --log log --timeout 100 plan
+	pg "begin; prepare transaction 'tpc.0123456789abcdef.1.1.1.0.x'"
+	assert_hidden tpc-coord orphans --log log --timeout 100 --list
+	[[ $output == *$'.0.x\t'*password=* ]]
 	crash_and_hold pg
 	assert_hidden tpc-coord recover --log log
 	[[ $output == *password=* ]]

@@ -339,11 +339,12 @@ leave_prepared()
 }
 
 @test "tpc-coord: a stale copy of the log rolls nothing back, however often it is used" {
-	tpc-coord run --log log --id a plan
+	tpc-coord run --log log --id a --keep-for 90d plan
 	cp -a log old
 	tpc-coord run --log log --id b plan
 	HOOK_KILL=commit:one run_tool tpc-coord run --log log --id c plan
 	prepared=$(echo state/tpc.*.0.c)
+	run -2 tpc-coord orphans --log old
 	mv hook away
 	for _ in 1 2 3; do
 		run_tool tpc-coord recover --log old
@@ -358,6 +359,12 @@ leave_prepared()
 		assert_status 65
 	done
 	tpc-coord recover --log log
+	# No branch shows any more that the copy is stale. This one is of an epoch that it has,
+	# and outlasts the default retention, for which a stale log distrusts all its decisions.
+	prepared=state/$(cd prepared && echo tpc.*.0.a)-later
+	touch "$prepared"
+	run -65 tpc-coord recover --log old
+	rm "$prepared"
 	tpc-coord recover --log old
 	tpc-coord run --log old plan
 }

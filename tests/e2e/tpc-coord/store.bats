@@ -706,6 +706,8 @@ is_sleeping()
 	on other recover
 	assert_status 75
 	assert_stderr_has 'not due for takeover'
+	assert_equal "$(pg 'select count(*) from pg_prepared_xacts')" 1
+	tpc-coord orphans -t 60 --older 1d --store "$store_url"
 	tpc-coord recover --log log
 	has 999 1001
 }
