@@ -211,3 +211,16 @@ unsyncable()
 	wait $!
 	[[ $order = *'.in> /spool>'*'-wal>'* ]]
 }
+
+@test "ckcheck fetch: each link is made durable with its path, even if it is already there" {
+	mkdir -p a/p/{d,e} b
+	ln -s absent a/p/d/link
+	ln -s absent a/p/e/link
+	(cd a && ckcheck update -q ../SUMS p)
+	for _ in created found; do
+		traced ckcheck fetch -C b SUMS a
+		synced b b/p b/p/d b/p/e
+	done
+	run ! unsyncable b/p/e ckcheck fetch -C b SUMS a
+	assert_output_has 'cannot sync p/e/link'
+}
