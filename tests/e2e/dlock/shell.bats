@@ -47,3 +47,8 @@ setup()
 	run -74 sh -c 'dlock --status-fd 9 job -- true 9>/dev/full'
 	run -3 sh -c 'dlock --status-fd 9 job -c "exit 3" 9>/dev/full'
 }
+
+@test "dlock: a nested call that cannot write to --status-fd runs nothing" {
+	run -74 dlock job -c 'dlock --reentrant --status-fd 9 job -- touch ran 9>/dev/full'
+	[ ! -e ran ]
+}
