@@ -61,6 +61,7 @@ static void test_newcomer__only_initial_members_can_confirm(void **state)
 	assert_string_equal(names, "m2");
 	assert_true(newcomer_confirm(&d, 2));
 	assert_int_equal(newcomer_missing(&d, names), 0);
+	assert_false(newcomer_confirm(&d, 9)); /* a later answer changes nothing */
 }
 
 static void test_newcomer__a_sole_known_or_joining_member_needs_no_confirmation(void **state)

@@ -101,6 +101,38 @@ static void test_txn__commits_after_all_votes_and_a_durable_decision(void **stat
 	assert_true(t.is_committed && t.state == TXN_ENDED);
 }
 
+static void test_txn__a_branch_does_not_vote_before_its_last_work(void **state)
+{
+	const unsigned capabilities[] = { DATABASE, DATABASE };
+	struct txn t;
+
+	(void)state;
+	txn_init(&t, capabilities, 2, false);
+	assert_true(txn_work(&t, 1));
+	assert_string_equal(wants(&t), "begin 1:work");
+	txn_answer(&t, 1, TXN_WORK, TXN_DONE);
+	assert_true(txn_work(&t, 0));
+	assert_true(txn_work(&t, 1));
+	txn_commit(&t);
+	assert_string_equal(wants(&t), "0:work");
+	txn_answer(&t, 0, TXN_WORK, TXN_DONE);
+	assert_string_equal(wants(&t), "1:work 0:prepare");
+}
+
+static void test_txn__two_writers_vote_although_each_could_commit_alone(void **state)
+{
+	const unsigned capabilities[] = { DATABASE | AGENT, DATABASE | AGENT };
+	struct txn t;
+
+	(void)state;
+	start(&t, capabilities, 2, false);
+	assert_string_equal(wants(&t), "begin 0:work");
+	txn_answer(&t, 0, TXN_WORK, TXN_DONE);
+	assert_string_equal(wants(&t), "1:work 0:prepare");
+	txn_answer(&t, 1, TXN_WORK, TXN_DONE);
+	assert_string_equal(wants(&t), "1:prepare");
+}
+
 static void test_txn__a_no_vote_also_rolls_back_branches_still_preparing(void **state)
 {
 	const unsigned capabilities[] = { DATABASE, DATABASE, DATABASE };
