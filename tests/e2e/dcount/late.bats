@@ -70,7 +70,8 @@ teardown()
 	late_rule lose /txn
 	late_rule refuse '/range .*"revision"' 0 1000000
 	touch_when refused grep -q '^refuse ' "$late_log"
-	run -120 --separate-stderr hold_clock_until refused dcount incr -s "$late_url" --store-timeout 1s visits
+	run -120 --separate-stderr hold_clock_until refused \
+		dcount incr -s "$late_url" --store-timeout 1s visits
 	assert_stderr_has 'the change was applied'
 	assert_equal "$(dcount get visits)" 1
 }
@@ -213,7 +214,8 @@ window_has_aged()
 # start_limit [OPTION...]
 start_limit()
 {
-	dcount limit -s "$late_url" --store-timeout 1m --per 1h "$@" mail 1 >admitted 2>errors 3>&- &
+	dcount limit -s "$late_url" --store-timeout 1m --per 1h "$@" mail 1 \
+		>admitted 2>errors 3>&- &
 	caller=$!
 }
 
@@ -244,7 +246,8 @@ start_limit()
 	assert_job_status "$caller" 0
 	assert_file_is admitted 1
 	assert_equal "$(post lease/leases | jq '.leases | length')" 1
-	FIXED_CLOCK=1800004599 run -1 with_clock fixed_clock dcount limit --store-timeout 1m --per 1h mail 1
+	FIXED_CLOCK=1800004599 run -1 with_clock fixed_clock \
+		dcount limit --store-timeout 1m --per 1h mail 1
 	dcount set mail 7
 	wait_until 60 grep -qx 7 seen
 	assert_file_is seen $'0\n1\n7'
