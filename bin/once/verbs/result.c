@@ -210,9 +210,8 @@ static const char *reuse_hint(struct once_call *call)
 			"the crashed run may have had an effect; for other work, choose another "
 			"key; to correct the command, reverse any partial work and run: ",
 			hint_for_forget(&call->run, RUNBOOK_SCRIPT), "");
-	return "to run this command too, choose another key, or first use once forget; if it is "
-	       "the same work, repeat the first call exactly, or add --diverge '*' to count it as "
-	       "done without running it";
+	return "to run this command too, choose another key; if it is the same work, repeat the "
+	       "first call exactly, or add --diverge '*' to count it as done without running it";
 }
 
 /* Explain that the key belongs to another command, and return the exit status. */
