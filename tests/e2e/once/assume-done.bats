@@ -195,3 +195,11 @@ assert_ledger()
 	once r -- sh -e script
 	assert_ledger c ship
 }
+
+@test "assume-done: a runbook does not start if its patterns cannot be passed on" {
+	compile_preload full_environment
+	script first 'once mail -- work mail >&2'
+	LD_PRELOAD=$PWD/full_environment.so run -74 once --assume-done r/first r -- sh -e script
+	assert_output_has 'cannot set ONCE_ASSUME_DONE'
+	assert_ledger
+}

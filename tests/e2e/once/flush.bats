@@ -83,6 +83,18 @@ start_call()
 	assert_equal "$(once steps k | cut -f 2)" failed
 }
 
+@test "--assume-done fails if its flush is killed, in a batch too" {
+	for verb in '' each; do
+		: >hung
+		# shellcheck disable=SC2086 # no word, or one
+		start_call $verb --assume-done '*' k -- true
+		kill -KILL "$(<hung)"
+		assert_job_status "$pid" 74
+		grep -F 'cannot record work as done' errors
+	done
+	run -1 once status k
+}
+
 @test "the root file system is flushed on its own, because sync(2) may wait for a dead mount" {
 	needs_strace
 	rm hung

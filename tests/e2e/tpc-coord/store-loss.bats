@@ -381,6 +381,38 @@ check_write_back()
 	expect 0 recover --log B
 }
 
+@test "store loss: recovery does not succeed if it cannot read the participant list" {
+	any_store_start redis
+	back_up
+	restore
+	mkdir -m 700 B
+	echo malformed >>"$XDG_CONFIG_HOME/holdfast/tpc-coord-participants.conf"
+	run_tool tpc-coord recover --log B
+	assert_status 75
+	assert_stderr_has 'cannot look for branches that the store has lost'
+}
+
+@test "store loss: recovery does not succeed until the store has taken the names back" {
+	any_store_start redis
+	back_up
+	tpc-coord run --log A --id logged plan
+	restore
+	redis_cli primary config set maxmemory 1
+	expect 75 recover --log A
+	assert_stderr_has 'cannot repair the store after its loss'
+	redis_cli primary config set maxmemory 0
+	expect 0 recover --log A
+	assert_stderr_has 'written back to the store: 1'
+}
+
+# Recovery checks for a loss by reading the empty name, so only that request fails.
+@test "store loss: recovery does not succeed if it cannot check its store for a loss" {
+	any_store_start redis
+	paxosctl put --store-timeout 60s holdfast/tpc/name/ malformed
+	expect 75 recover --log B
+	assert_stderr_has 'cannot check whether the store has lost writes'
+}
+
 @test "store loss: outcome calls a name unknown only if the store confirms that" {
 	local log name
 
