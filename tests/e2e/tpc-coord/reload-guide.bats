@@ -129,8 +129,8 @@ run_until_killed()
 	echo "echo 'listen 127.0.0.1:$taken;'" >>generate
 	echo B >message.txt
 	sed 's/--wait 60s/--wait 500ms/' update-site >impatient
-	run -124 sh impatient
-	run -124 sh impatient
+	run -1 sh impatient
+	run -1 sh impatient
 	serves A
 	kill "$neighbor"
 	wait "$neighbor" || true
