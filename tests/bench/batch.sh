@@ -69,7 +69,7 @@ if uses parallel xargs; then
 	joblog_rows "$batch_few"
 	budget long_rows
 	local_row wall - "$batch_few" 'xargs -P' 'xargs -P 4 -n 1 /bin/echo'
-	same_row cpu 0.8
+	same_row cpu 0.6
 	skip_row
 	# Starting the servers would make the short run several times longer.
 	if [ "$mode" = --write ] && uses postgres && start_servers postgres; then
