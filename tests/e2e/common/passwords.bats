@@ -46,11 +46,12 @@ assert_hidden()
 		printf '[receiver r]\ntype = webhook\nurl = %s\n' "$url" >hbmon.conf
 		assert_hidden "${offline[@]}" hbmon test-alert --config hbmon.conf --no-monitor
 		# The first line suffices; the download would retry for a minute.
-		"${offline[@]}" ckcheck sum "$url" 2>"log.${#token}" 3>&- &
-		wait_until 60 test -s "log.${#token}"
+		rm -f log
+		"${offline[@]}" ckcheck sum "$url" 2>log 3>&- &
+		wait_until 60 test -s log
 		kill $! 2>/dev/null || true
 		wait $! || true
-		assert_hidden cat "log.${#token}"
+		assert_hidden cat log
 	done
 }
 
