@@ -477,6 +477,14 @@ void archive_raise_horizon(struct archive *a, uint64_t expires_s)
 		a->horizon_s = expires_s;
 }
 
+void archive_note_gap(struct archive *a, uint64_t now_s)
+{
+	if (now_s >= a->complete_from_s)
+		a->complete_from_s = now_s + 1;
+	/* 1.0.0-rc.12 knows a gap only by the horizon, and must still be able to use the log. */
+	archive_raise_horizon(a, now_s + TXN_RETAIN_MS / 1000);
+}
+
 void archive_expire(struct archive *a, uint64_t now_s)
 {
 	for (uint64_t number = a->first; number < a->next; number++) {
@@ -490,10 +498,9 @@ void archive_expire(struct archive *a, uint64_t now_s)
 			return; /* the file cannot be read now, but may be intact */
 		if (f.latest_s >= now_s)
 			return; /* it has a transaction that is still retained */
-		if (number == a->first)
-			archive_raise_horizon(a, f.latest_s);
-		else /* damaged files were skipped, and may have had a longer retention period */
-			archive_raise_horizon(a, now_s + TXN_RETAIN_MS / 1000);
+		archive_raise_horizon(a, f.latest_s);
+		if (number > a->first) /* the damaged files may have had any retention period */
+			archive_note_gap(a, now_s);
 		a->first = number + 1;
 	}
 }

@@ -18,9 +18,10 @@
 #include "core/txn/txn_table.h"
 
 struct archive {
-	/* The files first to next - 1 must exist. The owner persists these three fields. */
+	/* The files first to next - 1 must exist. The owner persists these four fields. */
 	uint64_t first, next;
 	uint64_t horizon_s; /* decisions that expire at or before this time may be gone */
+	uint64_t complete_from_s; /* so may those of transactions that began before this time */
 	/* private */
 	char *dir;
 	struct buf pending; /* entries that are not in a file yet */
@@ -52,9 +53,12 @@ void archive_discard_pending(struct archive *a);
 /* Raise horizon_s to at least expires_s. Call this when a decision with that expiry is dropped. */
 void archive_raise_horizon(struct archive *a, uint64_t expires_s);
 
+/* Note that the decision of any transaction that has begun by now_s may be missing. */
+void archive_note_gap(struct archive *a, uint64_t now_s);
+
 /*
  * Advance `first` past the leading files in which every transaction has expired, and raise
- * horizon_s accordingly. No file is deleted.
+ * horizon_s accordingly. A damaged file among them is a gap. No file is deleted.
  */
 void archive_expire(struct archive *a, uint64_t now_s);
 

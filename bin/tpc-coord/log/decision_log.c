@@ -23,6 +23,9 @@
  * move from there to the archive (archive.h). A compaction shortens the log by copying the records
  * that are still needed to its end. The archive's "horizon" is the time up to which expired
  * decisions may have been dropped.
+ *
+ * A log has a "gap" while it is an old copy, and when it drops a damaged archive file. It never
+ * rolls back an orphan that began before its latest gap ended, whatever that orphan's retention.
  */
 #include "bin/tpc-coord/log/decision_log.h"
 
@@ -54,7 +57,7 @@ struct kept_record {
 };
 
 enum {
-	STATE_BYTES = 49,
+	STATE_BYTES = 57,
 	PEEK_ATTEMPTS = 100,
 	RECORD_BYTES = 128, /* overhead of a record, excluding its body */
 	SEGMENT_BYTES = 1 << 20, /* small, because every call replays whole segments */
@@ -199,6 +202,10 @@ static void replay_state(struct decision_log *l, struct span body)
 	damaged_epoch = wire_u64(&w);
 	if (damaged_epoch > l->damaged_epoch)
 		l->damaged_epoch = damaged_epoch;
+	l->archive.complete_from_s = wire_u64(&w);
+	/* 1.0.0-rc.12 lacks that field. At a gap, it set the horizon TXN_RETAIN_MS ahead. */
+	if (wire_error(&w) < 0 && l->archive.horizon_s > TXN_RETAIN_MS / 1000)
+		archive_note_gap(&l->archive, l->archive.horizon_s - TXN_RETAIN_MS / 1000);
 	l->bytes_since_compaction += RECORD_BYTES;
 }
 
@@ -374,6 +381,7 @@ static void write_state(struct decision_log *l)
 	wire_put_u64(&w, l->archive.next);
 	wire_put_u64(&w, l->archive.horizon_s);
 	wire_put_u64(&w, l->damaged_epoch);
+	wire_put_u64(&w, l->archive.complete_from_s);
 	if (l->error == 0)
 		l->error = wal_append(l->wal, &state, 1);
 	/* The total size of the segments changes when the WAL starts a new file. */
@@ -720,8 +728,8 @@ static enum branch_verdict verdict_of(const struct txn_entry *t, uint32_t branch
 	return t->last == TXN_RECORD_COMMIT ? VERDICT_COMMITTED : VERDICT_ABORTED;
 }
 
-enum branch_verdict decision_log_verdict(const struct decision_log *l, const struct branch_id *id,
-					 struct branch_origin *origin_out)
+static enum branch_verdict find_verdict(const struct decision_log *l, const struct branch_id *id,
+					struct branch_origin *origin_out)
 {
 	const struct txn_entry *t = txn_table_find_branch(&l->table, id);
 	enum branch_verdict verdict = VERDICT_UNKNOWN;
@@ -739,6 +747,16 @@ enum branch_verdict decision_log_verdict(const struct decision_log *l, const str
 		verdict = VERDICT_PRESUMED_ABORT;
 	txn_table_release(&archived);
 	return verdict;
+}
+
+enum branch_verdict decision_log_verdict(const struct decision_log *l, const struct branch_id *id,
+					 struct branch_origin *origin_out)
+{
+	const enum branch_verdict verdict = find_verdict(l, id, origin_out);
+	/* A recorded abort may be presumed too: a copy can have a begin but not its commit. */
+	const bool is_abort = verdict == VERDICT_ABORTED || verdict == VERDICT_PRESUMED_ABORT;
+
+	return is_abort && id->begun_s < l->archive.complete_from_s ? VERDICT_UNKNOWN : verdict;
 }
 
 /*
@@ -873,7 +891,7 @@ void decision_log_set_stale(struct decision_log *l, bool is_stale)
 		return;
 	l->is_stale = is_stale;
 	/* The decisions that this copy lacks stay unknown, even after it is back in use. */
-	archive_raise_horizon(&l->archive, (clock_wall_ms() + TXN_RETAIN_MS) / 1000);
+	archive_note_gap(&l->archive, clock_wall_ms() / 1000);
 	write_state(l);
 }
 

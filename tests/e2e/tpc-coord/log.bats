@@ -359,14 +359,53 @@ leave_prepared()
 		assert_status 65
 	done
 	tpc-coord recover --log log
-	# No branch shows any more that the copy is stale. This one is of an epoch that it has,
-	# and outlasts the default retention, for which a stale log distrusts all its decisions.
+	# No branch shows any more that the copy is stale. This one is of an epoch that it has.
 	prepared=state/$(cd prepared && echo tpc.*.0.a)-later
 	touch "$prepared"
 	run -65 tpc-coord recover --log old
 	rm "$prepared"
 	tpc-coord recover --log old
 	tpc-coord run --log old plan
+}
+
+# assert_copy_keeps_branch NAME: mark the copy "old" as stale, let the real log commit c, and use
+# the copy until it has passed the epoch of c. Then let a committed branch of NAME reappear.
+assert_copy_keeps_branch()
+{
+	local branch
+
+	HOOK_KILL=commit:one run -137 tpc-coord run --log log --id c --keep-for 90d plan
+	run -65 tpc-coord recover --log old
+	tpc-coord recover --log log
+	tpc-coord recover --log old
+	for _ in 1 2 3; do
+		tpc-coord run --log old plan
+	done
+	branch=$(cd prepared && echo tpc.*.0."$1")
+	mv "state/one.$1" "state/$branch"
+	run_tool tpc-coord recover --log old
+	assert_status 65
+	[ -e "state/$branch" ]
+	tpc-coord resolve --log old --reason test --at exec:./hook "$branch" commit
+}
+
+@test "tpc-coord: a log that was stale rolls back no commit that it lacks, whatever its retention" {
+	tpc-coord run --log log --id a plan
+	cp -a log old
+	tpc-coord run --log log --id b plan
+	assert_copy_keeps_branch c
+}
+
+@test "tpc-coord: a log that was stale does not trust the aborts that it has presumed" {
+	mv hook plain
+	# shellcheck disable=SC2016 # the quoted text is a script
+	printf '%s\n' '#!/bin/sh' \
+		'[ "$1:$TPC_BRANCH" != prepare:one ] || [ -e old ] || cp -a log old' \
+		'exec ./plain "$@"' >hook
+	chmod +x hook
+	tpc-coord run --log log --id a plan # the copy has its beginning, but not its commit
+	tpc-coord run --log log --id b plan
+	assert_copy_keeps_branch a
 }
 
 @test "tpc-coord: serve and recover --every roll back the orphans of a power failure" {

@@ -137,6 +137,17 @@ assert_orphan()
 }
 
 # bats test_tags=ci
+@test "tpc-coord: a commit is not presumed aborted after its lost archive file has expired" {
+	tpc-coord run --log log --keep-for 90d plan
+	compact_log
+	rm log/0/archive.0
+	days_later 31 compact_log
+	tpc-coord check --log log
+	reappear
+	days_later 31 assert_orphan
+}
+
+# bats test_tags=ci
 @test "tpc-coord: an unreadable archive refuses a name, but is not called damaged" {
 	strace -o trace true 2>/dev/null || skip 'needs ptrace'
 	tpc-coord run --log log --id paid plan

@@ -6,9 +6,13 @@
 #include <errno.h>
 #include <ftw.h>
 
+#include "base/mem.h"
+#include "base/path.h"
 #include "bin/tpc-coord/transaction/session.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "storage/data_directory.h"
+#include "storage/wal.h"
 
 #include "unit/full_disk.h"
 #include "unit/unit.h"
@@ -208,7 +212,10 @@ static void test_decision_log__only_a_transaction_consumes_an_epoch(void **state
 
 static void test_decision_log__a_stale_or_damaged_log_presumes_no_abort(void **state)
 {
-	struct branch_id id = { .epoch = 1, .expires_s = UINT32_MAX, .gid = SPAN_LITERAL("t") };
+	struct branch_id id = { .epoch = 1,
+				.begun_s = clock_wall_ms() / 1000,
+				.expires_s = UINT32_MAX,
+				.gid = SPAN_LITERAL("t") };
 	uint64_t number;
 
 	(void)state;
@@ -224,9 +231,59 @@ static void test_decision_log__a_stale_or_damaged_log_presumes_no_abort(void **s
 	reopen_log();
 	assert_int_equal(verdict_on(&id), VERDICT_UNKNOWN);
 	decision_log_set_stale(decisions, false);
-	assert_int_equal(verdict_on(&id), VERDICT_PRESUMED_ABORT);
-	id.expires_s = (clock_wall_ms() + TXN_RETAIN_MS / 2) / 1000;
+	reopen_log();
 	assert_int_equal(verdict_on(&id), VERDICT_UNKNOWN);
+	id.begun_s = clock_wall_ms() / 1000 + 1;
+	assert_int_equal(verdict_on(&id), VERDICT_PRESUMED_ABORT);
+	remove_log();
+}
+
+static void skip_record(void *arg, const struct wal_record *record)
+{
+	(void)arg, (void)record;
+}
+
+/* Append the shorter state record of 1.0.0-rc.12 to the log, which must be closed. */
+static void write_old_state(uint64_t horizon_s)
+{
+	char *path = path_join(span_str(dir.path), SPAN_LITERAL("log"));
+	struct wal_config config = { .dir = path,
+				     .segment_bytes = 1 << 20,
+				     .was_begun = true,
+				     .is_resumed = true,
+				     .replay = skip_record };
+	uint8_t room[49] = {};
+	struct wire_writer w = wire_writer(room + 33, 8);
+	struct wal_record record = { .type = WAL_STATE, .body = span_of(room, sizeof(room)) };
+	struct data_directory directory = { .lock_fd = -1 };
+	struct wal_report report;
+	struct wal *wal;
+
+	wire_put_u64(&w, horizon_s);
+	assert_int_equal(data_directory_peek(&directory, dir.path, NULL), 0);
+	config.seed = directory.secret;
+	assert_int_equal(wal_open(&wal, &config, &report, NULL), 0);
+	assert_int_equal(wal_append(wal, &record, 1), 0);
+	wal_close(wal);
+	data_directory_release(&directory);
+	mem_free(path);
+}
+
+static void test_decision_log__a_gap_that_an_older_release_has_noted_counts(void **state)
+{
+	const uint64_t gap_s = clock_wall_ms() / 1000 - 86400;
+	struct branch_id id = { .epoch = 1, .expires_s = UINT32_MAX, .gid = SPAN_LITERAL("t") };
+
+	(void)state;
+	create_log();
+	close_log();
+	write_old_state(gap_s + TXN_RETAIN_MS / 1000);
+	open_log();
+	reopen_log();
+	id.begun_s = gap_s;
+	assert_int_equal(verdict_on(&id), VERDICT_UNKNOWN);
+	id.begun_s++;
+	assert_int_equal(verdict_on(&id), VERDICT_PRESUMED_ABORT);
 	remove_log();
 }
 
