@@ -90,7 +90,7 @@ static void hide_in_word(char *word, size_t stars_max)
 }
 
 /* Return the end of word if text starts with it, or NULL. Any letter may be percent-encoded. */
-static char *skip_encoded(char *text, const char *word)
+static const char *skip_encoded(const char *text, const char *word)
 {
 	for (; *word != '\0'; word++) {
 		char escape[sizeof("%ff")];
@@ -113,14 +113,22 @@ static bool is_hidden_before_quote(const char *value)
 	return value[0] == '\'' && strchr(WHITESPACE, value[1]) != NULL;
 }
 
+size_t redact_password_name_size(const char *parameter)
+{
+	const char *name = skip_encoded(parameter, "ssl");
+	const char *end = skip_encoded(name != NULL ? name : parameter, "password");
+
+	return end != NULL && *end == '=' ? (size_t)(end - parameter) : 0;
+}
+
 /* Hide the values of the query parameters "password" and "sslpassword", which libpq accepts. */
 static void hide_in_queries(char *text, size_t stars_max)
 {
 	for (char *p = strpbrk(text, "?&"); p != NULL; p = strpbrk(p + 1, "?&")) {
-		char *name = skip_encoded(p + 1, "ssl");
-		char *equals = skip_encoded(name != NULL ? name : p + 1, "password");
+		const size_t size = redact_password_name_size(p + 1);
+		char *equals = p + 1 + size;
 
-		if (equals != NULL && *equals == '=' && !is_hidden_before_quote(equals + 1))
+		if (size > 0 && !is_hidden_before_quote(equals + 1))
 			(void)hide(equals, equals + strcspn(equals, "&" WHITESPACE), stars_max);
 	}
 }

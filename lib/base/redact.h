@@ -58,6 +58,12 @@ void redact_remove_passwords(char *text);
 /* Return whether text contains a password. NAME@HOST does not count. */
 bool redact_has_password(const char *text);
 
+/*
+ * If a query parameter starts with "password=" or "sslpassword=", in which any letter may be
+ * percent-encoded, return the size of that name without the '='. Otherwise, return 0.
+ */
+size_t redact_password_name_size(const char *parameter);
+
 /* Return whether text has "password=VALUE" in any letter case, as a connection string does. */
 bool redact_has_keyword(struct span text);
 

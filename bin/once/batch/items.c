@@ -15,6 +15,7 @@
 
 #include "base/invisible.h"
 #include "base/mem.h"
+#include "base/redact.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "codec/hash/sha256.h"
@@ -104,7 +105,7 @@ static bool starts_with_port(const char *text)
 /* Return whether the authority of a URL starts with USER:PASSWORD@. */
 static bool starts_with_login(const char *authority)
 {
-	const char *colon = authority + strcspn(authority, ":/?#[,|'\" \t");
+	const char *colon = authority + strcspn(authority, ":/?#[,|\" \t");
 	size_t size;
 
 	if (*colon != ':' || starts_with_port(colon + 1))
@@ -127,11 +128,10 @@ static bool has_password(const char *line)
 		if (starts_with_login(at + strlen("://")))
 			return true;
 	for (const char *at = strpbrk(first, "?&"); at != NULL; at = strpbrk(at + 1, "?&")) {
-		const struct span name = span_of(at + 1, strcspn(at + 1, "=?&\" \t"));
-		const char *end = name.data + name.len;
+		const size_t size = redact_password_name_size(at + 1);
+		const char *equals = at + 1 + size;
 
-		if (*end == '=' && span_list_has("password sslpassword", name) &&
-		    strcspn(end + 1, "&\" \t") > 0)
+		if (size > 0 && strcspn(equals + 1, "&\" \t") > 0)
 			return true;
 	}
 	return false;

@@ -130,12 +130,15 @@ refuses()
 	for line in redis://:sesame@h 'a,pg://me:1234@h/db' pg://me@x.test:sesame@h \
 		'smb://dom;me:sesame@h' ftp://me:se/same@h ftp://me:123456/x@h ftp://me:12ab@h \
 		'{"a":"https://a.test","b":"pg://me:se,same@h"}' 'pg://h/db?password=sesame' \
-		'pg://h/db?a=b&sslpassword=sesame'; do
+		'pg://h/db?a=b&sslpassword=sesame' "pg://o'n:sesame@h" \
+		'pg://h/db?pass%77ord=sesame' 'pg://h/db?a=b&ss%6C%70assword=sesame'; do
 		refuses 65 "$line" 'line 1 has a URL with a password' -- act
 	done
 	cat >items <<-END
 		{"site":"https://a.test","mail":"a@a.test"}
 		{'site':'https://a.test','mail':'a@a.test'}
+		'https://a.test','a@a.test'
+		'https://a.test:8443','a@a.test'
 		https://a.test:8443,a@a.test
 		https://a.test:8443|a@a.test
 		https://a.test;12:30:00;a@a.test
@@ -146,6 +149,7 @@ refuses()
 		pg://db:main$(printf '\t')a@a.test
 		ftp://anonymous:@a.test
 		https://a.test/reset?password=&old_password_set=1
+		{"site":"https://a.test/reset?pass%77ord="}
 	END
 	once each b -- echo <items | cmp - items
 	assert_equal "$(once list | grep -c '^b/https://a.test:8443,a@a.test')" 1
