@@ -351,9 +351,8 @@ static int find_identity(struct run_context *r, const char *operand, struct buf 
 	if (error < 0)
 		return error;
 	if (span_find(s->name, '/') < s->name.len || s->name.data[0] == '.')
-		return err_set_hinted(err, -EINVAL,
-				      "a job name cannot contain a slash or start with a dot",
-				      "to report to a ping URL, write --to URL");
+		return err_set(err, -EINVAL,
+			       "a job name cannot contain a slash or start with a dot");
 	s->is_insecure = c->is_insecure != 0;
 	s->incarnation = clock_wall_ms() * 1000 + clock_now_us() % 1000;
 	return 0;
@@ -394,8 +393,8 @@ static bool is_usage_valid(const struct run_config *c, struct opt_operands opera
 		log_error("missing command after --");
 	else if (has_name_operand && c->name != NULL)
 		log_error("the job is named twice, by --name and before --");
-	else if (has_scheme(name) && !wants_ping_url(c, operands))
-		log_error_hint("a URL is not a job name",
+	else if (name != NULL && strchr(name, '/') != NULL && !wants_ping_url(c, operands))
+		log_error_hint("a job name cannot contain a slash",
 			       "to report to a ping URL, write hbmon run --to URL -- COMMAND");
 	else if (!has_name_operand && c->name == NULL && c->key_file == NULL &&
 		 !wants_ping_url(c, operands))

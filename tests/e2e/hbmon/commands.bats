@@ -86,7 +86,7 @@ runs_despite()
 		requires --key-file|10.255.255.1:7788|-n web
 		more than 16 monitors|$(seq -s , -f "127.0.0.%g:${monitor#*:}" 17)|-n web
 	END
-	runs_despite 'contain a slash' hbmon run -n a/b --to "$monitor"
+	runs_despite 'start with a dot' hbmon run -n .a --to "$monitor"
 	runs_despite '--spool: ' hbmon run -n web --to "$monitor" --spool /dev/null/spool
 	run -127 hbmon run -k none.key --to "$monitor" -- ./none
 	run -143 interrupt TERM process 0 hbmon run -k none.key --to "$monitor"

@@ -132,7 +132,7 @@ warns()
 
 	url=http://127.0.0.1:$(free_port)/s3cret
 	make_key key
-	for words in "$url" "--name $url" "-k key $url"; do
+	for words in "$url" "--name $url" "-k key $url" "${url#*//}" "-n ${url#*//}"; do
 		# shellcheck disable=SC2086 # several words
 		run -64 hbmon run --spool spool $words -- touch ran
 		assert_output_has 'write hbmon run --to URL -- COMMAND'
