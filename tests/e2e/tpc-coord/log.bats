@@ -408,6 +408,24 @@ assert_copy_keeps_branch()
 	assert_copy_keeps_branch a
 }
 
+@test "tpc-coord: the sweep of a waiting run does not forget damaged records" {
+	needs_strace
+	HOOK_KILL=commit:one run -137 tpc-coord run --log log --id flipped plan
+	flip flipped 1
+	flip flipped 1
+	# A power failure leaves an orphan that locks the file, so the next run must sweep.
+	mkdir files
+	printf '%s\n' 'files file:files' ' put page plan' >files.plan
+	cp -a log synced
+	run -137 strace -f -o /dev/null -P page -e inject=?renameat,renameat2:signal=KILL \
+		tpc-coord run --log log files.plan
+	run_tool tpc-coord run --log synced -t 10m files.plan
+	assert_status 0
+	assert_stderr_has 'rolled back orphaned branches: 1'
+	run tpc-coord list --log synced
+	assert_output_has $'\tdamaged\t'
+}
+
 @test "tpc-coord: serve and recover --every roll back the orphans of a power failure" {
 	HOOK_KILL=commit:one run_tool tpc-coord run --log log --id x plan
 	leave_prepared 3

@@ -712,6 +712,18 @@ is_sleeping()
 	has 999 1001
 }
 
+@test "tpc-coord --store: a branch of an unfinished commit does not count as reappeared" {
+	on log run plan # the store now lists the participants
+	assert_status 0
+	DIE_BEFORE='COMMIT PREPARED' coordinator --timeout 1d
+	assert_status 137
+	on other recover
+	tpc-coord recover --log log
+	assert_status 75
+	[[ $stderr != *reappeared* ]] || fail "$(show_run)"
+	has 998 1002
+}
+
 @test "tpc-coord --store: a log does not answer for a name in another namespace" {
 	on log run --id move plan
 	assert_status 0
