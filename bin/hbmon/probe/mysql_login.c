@@ -140,9 +140,10 @@ static struct probe_result log_in_locally(const struct mysql_login *login,
 	return conclude(db, connected != NULL, login->user);
 }
 
-/* Wait until the library's socket is connected, and the server has sent something. */
-static int await_greeting(int fd, const struct sql_wait *wait, uint64_t connect_deadline_ms)
+/* Wait until the library's socket is connected, and the greeting has decided about TLS. */
+static int await_greeting(MYSQL *db, const struct sql_wait *wait, uint64_t connect_deadline_ms)
 {
+	const int fd = my->mysql_get_socket(db);
 	struct sql_wait connecting = *wait;
 	int stop = 0, r;
 
@@ -152,7 +153,9 @@ static int await_greeting(int fd, const struct sql_wait *wait, uint64_t connect_
 	if (r >= 0)
 		r = socket_error(fd);
 	stop = 0; /* a connection must be used, even if it is late */
-	return r < 0 ? r : sql_wait_for(wait, fd, POLLIN, &stop);
+	while (r >= 0 && !mariadb_faults_match_tls(db))
+		r = sql_wait_for(wait, fd, POLLIN, &stop);
+	return r;
 }
 
 /* Try one address, and store the result. Return whether the address has accepted the connection. */
@@ -173,13 +176,12 @@ static bool log_in_at(const struct mysql_login *login, const struct address *add
 	db = new_handle(/* is_socket */ false);
 	events = my->mysql_real_connect_start(&connected, db, host, login->user, login->password,
 					      NULL, login->port, NULL, 0);
-	r = events == 0 ? 0 : await_greeting(my->mysql_get_socket(db), wait, connect_deadline_ms);
+	r = events == 0 ? 0 : await_greeting(db, wait, connect_deadline_ms);
 	if (r < 0) {
 		my->mysql_close(db);
 		*result = probe_attempt_explain(address, r, /* is_from_network */ true);
 		return r == -EINTR; /* the login is cancelled, so try no other address */
 	}
-	(void)mariadb_faults_match_tls(db); /* the server has replied */
 	complete(db, events, &connected, wait);
 	*result = conclude(db, connected != NULL, login->user);
 	return true;

@@ -6,6 +6,7 @@
 #include "net/sql/mariadb_faults.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -80,18 +81,41 @@ static bool offers_tls(const char *greeting, size_t size)
 	return at + 1 < size && ((uint8_t)greeting[at + 1] << 8 & CLIENT_SSL) != 0;
 }
 
+/* Return whether more of the packet that starts with these bytes can still arrive. */
+static bool awaits_rest(int fd, const uint8_t *packet, size_t size)
+{
+	constexpr size_t header_size = 4; /* the length in three bytes, and a sequence number */
+	const bool is_whole =
+		size >= header_size &&
+		size - header_size >= (size_t)(packet[0] | packet[1] << 8 | packet[2] << 16);
+
+	return !is_whole && poll(&(struct pollfd){ .fd = fd, .events = POLLRDHUP }, 1, 0) <= 0;
+}
+
+/* Let a TCP socket count as readable only if it has this many bytes. A failure only costs time. */
+static void set_readable_size(int fd, int size)
+{
+	(void)setsockopt(fd, SOL_SOCKET, SO_RCVLOWAT, &size, sizeof(size));
+}
+
 bool mariadb_faults_match_tls(MYSQL *db)
 {
 	/* Each of these would turn TLS on again. */
 	static const enum mysql_option settings[] = { MYSQL_OPT_SSL_CERT, MYSQL_OPT_SSL_KEY,
 						      MYSQL_OPT_SSL_CIPHER, MYSQL_OPT_SSL_CRL,
 						      MYSQL_OPT_SSL_CRLPATH };
+	const int fd = my->mysql_get_socket(db);
 	char greeting[256];
-	const ssize_t size =
-		recv(my->mysql_get_socket(db), greeting, sizeof(greeting), MSG_PEEK | MSG_DONTWAIT);
+	const ssize_t size = recv(fd, greeting, sizeof(greeting), MSG_PEEK | MSG_DONTWAIT);
 
 	if (size < 0 && errno == EAGAIN)
 		return false;
+	if (size > 0 && (size_t)size < sizeof(greeting) &&
+	    awaits_rest(fd, (const uint8_t *)greeting, (size_t)size)) {
+		set_readable_size(fd, (int)size + 1);
+		return false;
+	}
+	set_readable_size(fd, 1);
 	if (size > 0 && offers_tls(greeting, (size_t)size))
 		return true;
 	/* These calls cannot fail. */

@@ -24,7 +24,8 @@ bool mariadb_faults_would_fail(const struct st_mysql_options *o);
 /*
  * Stop asking for TLS unless the server's greeting offers it. Otherwise, caching_sha2_password
  * would send the password in clear. Call this only if TLS is optional, when the socket is connected
- * and before the library reads from it. Return false, and do nothing, until the server has replied.
+ * and before the library reads from it. Return false if the greeting is incomplete; call this again
+ * when the socket is readable.
  */
 bool mariadb_faults_match_tls(MYSQL *db);
 

@@ -1,11 +1,13 @@
 """Pose as a MySQL server that misbehaves in one way, which no real server does on demand.
 
-    mysql_stand_in.py MODE
+    mysql_stand_in.py MODE [split]
 
     silent      never answer a login
     hang-up     close the connection after a login has arrived
     broken-tls  offer TLS, and answer its handshake with garbage
     uncached    offer no TLS, and ask for the full authentication of caching_sha2_password
+
+With `split`, the greeting arrives in pieces, as it may through a proxy.
 
 The port is written to the file `port`. Each connection adds a line to `connections`, and all that
 clients send is appended to `received`.
@@ -16,6 +18,7 @@ import pathlib
 import socket
 import struct
 import sys
+import time
 
 CAPABILITIES = 0x1 | 0x8 | 0x200 | 0x8000 | 0x80000  # protocol 4.1 and plugins
 TLS = 0x800
@@ -35,7 +38,13 @@ def greeting(capabilities):
 
 
 def serve(client, mode, received):
-    client.sendall(greeting(CAPABILITIES | (TLS if mode == "broken-tls" else 0)))
+    rest = greeting(CAPABILITIES | (TLS if mode == "broken-tls" else 0))
+    client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    for size in (2, 2, 10) if "split" in sys.argv else ():
+        client.sendall(rest[:size])
+        rest = rest[size:]
+        time.sleep(0.1)
+    client.sendall(rest)
     received.write(client.recv(4096))
     if mode in ("broken-tls", "uncached"):
         client.sendall(packet(2, b"\x01\x04"))
