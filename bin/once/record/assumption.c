@@ -11,35 +11,50 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/step/link.h"
 #include "os/log.h"
 #include "process/flush/flush.h"
 
 #define BANNED_HOME_OF_ENVIRONMENT
 #include "base/banned.h"
 
-#define PATTERNS_VARIABLE "ONCE_ASSUME_DONE" /* one pattern per line */
+#define PATTERNS_VARIABLE "ONCE_ASSUME_DONE"
+#define SEPARATOR "\037" /* between the patterns; an item may contain a newline */
 
 enum exit_code assumption_init(struct once_run *run, const struct opt_texts *given)
 {
 	struct opt_texts *all = arena_zalloc(&run->texts, 1, sizeof(*all));
 	const char *inherited = getenv(PATTERNS_VARIABLE);
-	const char *lines = inherited == NULL || inherited[0] == '\0' ? NULL : inherited;
-	struct span rest, line;
+	const char *joined = inherited == NULL || inherited[0] == '\0' ? NULL : inherited;
+	struct span rest, pattern;
 
+	run->has_inherited_patterns = joined != NULL;
 	for (size_t i = 0; i < given->count; i++)
-		lines = lines == NULL ? given->items[i]
-				      : arena_join(&run->texts, lines, "\n", given->items[i]);
-	if (lines == NULL)
+		joined = joined == NULL
+				 ? given->items[i]
+				 : arena_join(&run->texts, joined, SEPARATOR, given->items[i]);
+	if (joined == NULL)
 		return EXIT_YES;
-	rest = span_str(lines);
+	rest = span_str(joined);
 	all->items = arena_alloc(&run->texts, rest.len + 1, sizeof(all->items[0]));
-	while (span_cut(&rest, '\n', &line))
-		all->items[all->count++] = arena_copy(&run->texts, line);
+	while (span_cut(&rest, SEPARATOR[0], &pattern))
+		all->items[all->count++] = arena_copy(&run->texts, pattern);
 	run->assumed = all;
-	if (given->count == 0 || setenv(PATTERNS_VARIABLE, lines, /* overwrite */ 1) == 0)
+	if (given->count == 0 || setenv(PATTERNS_VARIABLE, joined, /* overwrite */ 1) == 0)
 		return EXIT_YES;
 	log_error("cannot set " PATTERNS_VARIABLE ": out of memory");
 	return EXIT_IO;
+}
+
+void assumption_pass_refusal(const struct once_run *run, enum exit_code code)
+{
+	struct step_link link;
+
+	if (!run->has_inherited_patterns || code != EXIT_UNAVAILABLE)
+		return;
+	/* A step that connects, and leaves without being done, stops whatever has called it. */
+	step_link_open(&link);
+	step_link_close(&link);
 }
 
 bool assumption_is_given(const struct once_run *run)

@@ -13,6 +13,12 @@
  */
 enum exit_code assumption_init(struct once_run *run, const struct opt_texts *given);
 
+/*
+ * If a call with inherited patterns ends with status 69, stop the enclosing script or step. That
+ * might otherwise ignore the status, and be recorded as done without the refused work.
+ */
+void assumption_pass_refusal(const struct once_run *run, enum exit_code code);
+
 /* Return whether the call, or one that encloses it, has --assume-done. */
 bool assumption_is_given(const struct once_run *run);
 

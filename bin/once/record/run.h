@@ -38,6 +38,7 @@ struct once_run {
 	const struct store_options *options;
 	const struct opt_texts *exemptions; /* the patterns of --diverge, or NULL */
 	const struct opt_texts *assumed; /* the patterns of --assume-done, or NULL */
+	bool has_inherited_patterns; /* some of them come from an enclosing call */
 	struct request_record record; /* record.why explains every failure of the store */
 	struct run_header header;
 	struct runbook rules;

@@ -162,6 +162,7 @@ static enum exit_code run_list(const struct each_config *c, struct once_call *ca
 	(void)command_variables_find(c->text, call->argv, environ, &call->variables);
 	code = c->is_dry_run ? each_preview(&survey, c->failures_max, out)
 			     : run_batch(c, survey, sink);
+	assumption_pass_refusal(&call->run, code);
 	buf_release(&call->variables);
 	return code;
 }

@@ -165,6 +165,7 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 			code = once_call_run(&call);
 		display_close(&display);
 		code = result_report(&call, code, out);
+		assumption_pass_refusal(&call.run, code);
 		if (c->status_fd != 0 && !result_write_status(&call, c->status_fd))
 			code = code == EXIT_YES ? EXIT_IO : code;
 		buf_release(&call.variables);
