@@ -21,6 +21,23 @@
 #define PATTERNS_VARIABLE "ONCE_ASSUME_DONE"
 #define SEPARATOR "\037" /* between the patterns; an item may contain a newline */
 
+/* A daemon keeps the variable after its run, and its later work is not what the patterns meant. */
+static bool check_enclosing_run(void)
+{
+	struct step_link link;
+	bool is_reachable;
+
+	step_link_connect(&link);
+	is_reachable = link.fd >= 0;
+	step_link_close(&link);
+	if (!is_reachable)
+		log_error_hint("cannot reach the run that has given --assume-done: it has ended, "
+			       "or belongs to another user or container",
+			       "if that run has started a daemon, restart the daemon without "
+			       "the variable " PATTERNS_VARIABLE);
+	return is_reachable;
+}
+
 enum exit_code assumption_init(struct once_run *run, const struct opt_texts *given)
 {
 	struct opt_texts *all = arena_zalloc(&run->texts, 1, sizeof(*all));
@@ -29,6 +46,8 @@ enum exit_code assumption_init(struct once_run *run, const struct opt_texts *giv
 	struct span rest, pattern;
 
 	run->has_inherited_patterns = joined != NULL;
+	if (run->has_inherited_patterns && !check_enclosing_run())
+		return EXIT_UNAVAILABLE;
 	for (size_t i = 0; i < given->count; i++)
 		joined = joined == NULL
 				 ? given->items[i]

@@ -49,3 +49,15 @@ assert_ledger()
 	once each -0 pay -- work <list
 	assert_ledger a
 }
+
+@test "assume-done: a process that outlives the script records no new work as done" {
+	mkfifo go
+	echo 'read -r _ <go; once job/9 -- work new; echo $? >code' >daemon
+	script first 'setsid sh daemon >log 2>&1 &'
+	once --assume-done r/first --assume-done 'job/*' r -- sh -e script 3>&- 4>&-
+	echo >go
+	wait_until 60 test -s code
+	assert_file_is code 69
+	once job/9 -- work new
+	assert_ledger new
+}
