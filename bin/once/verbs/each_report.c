@@ -275,8 +275,8 @@ static void give_hint(const struct once_batch *b)
 	if (counts[ITEM_CRASHED] > 0 && !command_options_allow_rerun(o))
 		log_hint("if a second run is harmless, add --on-crash rerun, and %s; otherwise, "
 			 "check each crashed item: if it has taken effect, give only that item to "
-			 "this call, with --on-crash ask:true >&2; if not, reverse any partial "
-			 "work, and run for example: %s",
+			 "this call, with --on-crash ask:true >/dev/null; if not, reverse any "
+			 "partial work, and run for example: %s",
 			 repeat, command_for(b, "forget", first_in_state(b, ITEM_CRASHED)));
 	else if (b->stop == BATCH_TOO_MANY_FAILURES && counts[ITEM_NEW] > 0)
 		log_hint("fix the cause, and %s; to go on despite failures, add --max-failures 0",

@@ -165,6 +165,23 @@ assert_ledger()
 	assert_ledger a b a
 }
 
+@test "assume-done: the manual's lines for a batch work if standard error is an empty file" {
+	local line
+
+	cp work pay
+	cp work import
+	echo ann >already-paid
+	echo 120 >fail-17
+	run -120 once each import -- ./import <<<17
+	grep -h '^\(echo 17 | \)\?once each --\(assume-done\|on-crash ask:true\)' \
+		"$HOLDFAST_SOURCE"/man/once-each.1 >lines
+	assert_equal "$(wc -l <lines)" 2
+	while read -r line; do
+		sh -c "$line" 2>errors || fail "$line" "$(<errors)"
+	done <lines
+	assert_ledger 17
+}
+
 @test "assume-done: a batch keeps the files of the items that it records" {
 	mkdir out
 	echo result >out/a
