@@ -245,7 +245,8 @@ void manifest_edit_forget_history(struct manifest_edit *edit)
 	edit->is_copied_state |= edit->history.tree.home != 0; /* a damaged header has no home */
 	edit->is_copied_archive |= edit->history.updated_s != 0;
 	edit->history = (struct archive_history){ .created_s = edit->history.created_s,
-						  .stops = edit->history.stops };
+						  .stops = edit->history.stops,
+						  .may_lack_lines = edit->history.may_lack_lines };
 	for (size_t i = 0; i < edit->count; i++) {
 		edit->items[i].verified_s = 0;
 		edit->items[i].root_depth = 0;

@@ -280,7 +280,8 @@ void manifest_edit_set_verified(struct manifest_edit *edit, struct manifest_edit
  * Forget the runs and the verifications that the state records, because they concern other files.
  * Also forget the operands and -L, through which a copy could lead back to its original. The
  * stamps stay, since they still show the owners and mtimes that the files should have. So does
- * created_s, so that status notices files that are never verified, and so does a stop.
+ * created_s, so that status notices files that are never verified. A stop and may_lack_lines stay
+ * too, because the copy lacks the same files or lines as its original.
  */
 void manifest_edit_forget_history(struct manifest_edit *edit);
 

@@ -208,6 +208,20 @@ make_archive()
 	done
 }
 
+@test "ckcheck update: lines also come back in a copy of a tree with such a state" {
+	make_archive
+	rot p/6
+	rm S.state
+	sed -i '/6$/d' S
+	ckcheck scrub -q S
+	mkdir copy
+	cp -a p S* copy
+	cd copy
+	run -1 --separate-stderr ckcheck update -q S p
+	assert_output_is $'FAILED\tp/6'
+	sort -k 2 S | cmp - ../old
+}
+
 @test "ckcheck update: an outdated STATE.manifest does not end a backup's failure" {
 	make_archive
 	rm S.state
