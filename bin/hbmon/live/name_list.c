@@ -227,7 +227,8 @@ static int add_name(struct live_names *names, struct span text, bool is_expanded
 			       LIVE_NAMES_MAX, LIVE_NAMES_BYTES >> 20);
 	shown = without_secrets(text);
 	if (check_name(names, text, err) < 0) {
-		(void)err_wrap(err, 0, "invalid name '%.100s'", shown);
+		/* A colon after a URL would make the log mask the reason as a password. */
+		(void)err_wrap(err, 0, "'%.100s' is an invalid name", shown);
 		mem_free(shown);
 		return -EINVAL;
 	}

@@ -55,7 +55,7 @@ const char *probe_mysql_parse(struct span text, struct url *out)
 	if (why != NULL)
 		return why;
 	if (out->user.len == 0) /* the library would log in under the name of this process's user */
-		return "a check of MySQL logs in, so write mysql://USER:PASSWORD@HOST";
+		return "a check of MySQL logs in, so write USER:PASSWORD@ before the host";
 	if (socket_of(out).len == 0)
 		return probe_database_set_host(out, PROBE_MYSQL_PORT);
 	out->authority = out->host.name = socket_of(out);

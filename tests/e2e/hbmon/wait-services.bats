@@ -193,6 +193,9 @@ listen()
 		redis://127.0.0.1:1?password_file=secret PASSWORD@
 		redis://s3cret@127.0.0.1:1 USER:PASSWORD@
 		valkeys://s3cret@127.0.0.1:1 USER:PASSWORD@
+		redis://127.0.0.1?password_file=secret write :PASSWORD@
+		redis://s3cret@127.0.0.1 needs a colon
+		mysql://127.0.0.1 write USER:PASSWORD@
 	END
 }
 
