@@ -215,6 +215,24 @@ open_tpc_coord()
 	for_each_sample tpc-coord open_tpc_coord
 }
 
+open_tpc_gap()
+{
+	local branch
+
+	export HOOK_DIR=$PWD/state
+	branch=$(ls state)
+	run -65 soon_after tpc-coord recover --log log
+	assert_output_has 'their decisions are unknown'
+	[ -e "state/$branch" ]
+	soon_after tpc-coord resolve --log log --reason test --at exec:./hook "$branch" commit
+	soon_after tpc-coord recover --log log
+	soon_after tpc-coord run --log log plan
+}
+
+@test "formats: a log of tpc-coord that was an old copy rolls back no orphan from before" {
+	for_each_sample tpc-gap open_tpc_gap
+}
+
 open_participants()
 {
 	local record
@@ -349,6 +367,18 @@ open_ckcheck_copy()
 
 @test "formats: the copy of a manifest, and the state of ckcheck after most files have vanished" {
 	for_each_sample ckcheck-copy open_ckcheck_copy
+}
+
+open_ckcheck_new_state()
+{
+	run -1 --separate-stderr ckcheck update -q SUMS tree
+	assert_output_is $'FAILED\ttree/1'
+	echo one >tree/1
+	ckcheck check --manifest SUMS tree/1
+}
+
+@test "formats: a state that a scrub has made lets an update take back a lost line" {
+	for_each_sample ckcheck-new-state open_ckcheck_new_state
 }
 
 open_hashring()

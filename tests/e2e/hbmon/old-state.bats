@@ -65,3 +65,14 @@ shows()
 	soon_after watch --config hbmon.conf --state state --http "$page"
 	assert_equal "$(curl -sf "http://$page/?job=backup" | grep -c $'<pre>night\t[123]$')" 3
 }
+
+@test "old state: the status page knows that a job's earlier runs have printed nothing" {
+	local page
+
+	page=127.0.0.1:$(free_port)
+	unpack_sample rc.13 hbmon-silent
+	soon_after watch --config hbmon.conf --state state --http "$page"
+	curl -sf "http://$page/?job=backup" >html
+	assert_equal "$(grep -c ' id=run-' html)" 3
+	run ! grep 'output was lost' html
+}

@@ -72,3 +72,66 @@ open_batch()
 	unshare -Uru true || skip 'needs a user namespace'
 	for_each_sample once-batch open_batch
 }
+
+open_pipes()
+{
+	local start=(start -- sh -c 'read -r line; echo "$line"')
+
+	assert_equal "$(once -q whole -- cat <<<first)" first
+	run -122 once whole -- cat <<<other
+	run -122 once whole -- cat <<<$'first\nsecond'
+	assert_equal "$(once -q "${start[@]}" <<<$'first\nother')" first
+	run -122 once "${start[@]}" <<<$'other\nsecond'
+
+	# With another command line, only the entry for the input tells these two calls apart.
+	assert_equal "$(once -q --stdin --diverge '*' ahead -- tac <<<first)" first
+	run -122 once --stdin --diverge '*' ahead -- tac <<<other
+}
+
+@test "old keys: piped input is compared as far as the command has read it" {
+	for_each_sample once-pipes open_pipes
+}
+
+open_marker()
+{
+	assert_file_is out/a 'a 1'
+	once each --on-crash rerun --output-dir out export -c 'echo "$1 $ONCE_ATTEMPT"' <<<a
+	assert_file_is out/a 'a 2'
+	assert_equal "$(ls -A out)" a
+}
+
+@test "old keys: the rerun of a crashed item replaces the file that has a marker" {
+	for_each_sample once-marker open_marker
+}
+
+open_rollout()
+{
+	local batch=(--max-failures 1 hosts -- sh upgrade)
+
+	touch online
+	mkdir early # in this copy, the claim has not expired
+	cp store.db* early
+	run -75 soon_after once each -s local:early/store.db --wait 0 "${batch[@]}" <<<$'a\nb'
+	assert_file_is effects a
+	run -120 once each --wait 0 "${batch[@]}" <<<$'a\nb'
+	once each --on-crash rerun "${batch[@]}" <<<$'a\nb'
+	assert_file_is effects $'a\na\nb'
+}
+
+@test "old keys: a running item whose claim has a status holds back its rollout" {
+	for_each_sample once-rollout open_rollout
+}
+
+open_inserted_step()
+{
+	assert_equal "$(once steps release | cut -f 1,2 | xargs)" \
+		'build done scan failed sign done ship failed'
+	touch online
+	assert_equal "$(once -q --diverge PWD= release -- sh -e release)" ''
+	once forget --onward release scan
+	assert_equal "$(once -q --diverge PWD= release -- sh -e release)" signed
+}
+
+@test "old keys: the steps after an inserted step keep their order" {
+	for_each_sample once-inserted open_inserted_step
+}
