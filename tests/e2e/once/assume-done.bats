@@ -174,8 +174,8 @@ assert_ledger()
 	echo 120 >fail-17
 	run -120 once each import -- ./import <<<17
 	grep -h '^\(echo 17 | \)\?once each --\(assume-done\|on-crash ask:true\)' \
-		"$HOLDFAST_SOURCE"/man/once-each.1 >lines
-	assert_equal "$(wc -l <lines)" 2
+		"$HOLDFAST_SOURCE"/man/{once-each.1,holdfast-stores.7} >lines
+	assert_equal "$(wc -l <lines)" 3
 	while read -r line; do
 		sh -c "$line" 2>errors || fail "$line" "$(<errors)"
 	done <lines
