@@ -144,12 +144,17 @@ prepare_tls()
 	assert_fails 77 'world-readable' "$STORE?password_file=password"
 }
 
+# is_seen VALUE: write the value, and succeed if a watch has printed it into the file `events`.
+is_seen()
+{
+	paxosctl put --store-timeout 60s -s "$STORE" key "$1" && grep "$1" events
+}
+
 @test "a running client reads a rotated password from its file" {
 	redis_start 'user app on >old-hunter2 ~* +@all'
 	write_password password old-hunter2
 	url="redis://app@${STORE#redis://}?password_file=password"
 	paxosctl watch --store-timeout 60s -s "$url" key >events 2>&1 3>&- 4>&- &
-	is_seen() { paxosctl put --store-timeout 60s -s "$STORE" key "$1" && grep "$1" events; }
 	wait_until 60 is_seen before
 	redis_cli primary acl setuser app '>new-hunter2'
 	write_password new new-hunter2
@@ -157,6 +162,22 @@ prepare_tls()
 	redis_cli primary acl setuser app '<old-hunter2'
 	redis_cli primary client kill user app
 	wait_until 60 is_seen rotated
+}
+
+@test "a write that may have run is not repeated because its password has been rotated" {
+	redis_start 'user app on >old-hunter2 >new-hunter2 ~* +@all'
+	write_password password old-hunter2
+	url="redis://app@${STORE#redis://}?password_file=password"
+	assert_next 1 "$url"
+	redis_cli primary client pause 600000 write
+	paxosctl put --store-timeout 60s -s "$url" key value 3>&- 4>&- &
+	writer=$!
+	is_blocked() { redis_cli primary info clients | grep ^blocked_clients:1; }
+	wait_until 60 is_blocked
+	write_password password new-hunter2
+	redis_cli primary client kill user app
+	redis_cli primary client unpause
+	assert_job_status "$writer" 120
 }
 
 @test "a missing or wrong password is reported" {
@@ -403,7 +424,7 @@ start_watch()
 }
 
 # bats test_tags=slow,ci
-@test "a long-lived client leaves a deposed primary that still responds" {
+@test "a watch follows the sentinels to another server" {
 	redis_start
 	redis_add_server new
 	redis_add_sentinel sentinel
@@ -414,6 +435,76 @@ start_watch()
 	redis_restart sentinel
 	has_moved() { redis_cli new info commandstats | grep cmdstat_evalsha; }
 	wait_until 60 has_moved
+}
+
+# assert_leaves_deposed [LINE...]: a holder, which keeps its connection open, follows the sentinel
+# to a server that lacks its lock, long before a renewal is due. Both servers get the lines.
+assert_leaves_deposed()
+{
+	local holder
+
+	redis_start "$@"
+	redis_add_server new "$@"
+	redis_add_sentinel sentinel
+	paxosctl failover-wait --store-timeout 60s -s "$STORE" 1h
+	dlock --store-timeout 60s -s "$(redis_sentinel_url sentinel)" --ttl 1h name -- \
+		sh -c 'echo $$ >pid; exec tail -f /dev/null' 3>&- 4>&- &
+	holder=$!
+	wait_until 60 test -s pid
+	# One write has both commands, because a failed query would close the holder's connection.
+	cat >"/dev/tcp/127.0.0.1/$(redis_port sentinel)" <<-END
+		sentinel remove holdfast
+		sentinel monitor holdfast 127.0.0.1 $(redis_port new) 1
+	END
+	wait_until 60 test ! -e "/proc/$(<pid)"
+	assert_job_status "$holder" 121
+}
+
+# bats test_tags=slow,ci
+@test "a holder leaves a deposed primary that still responds" {
+	assert_leaves_deposed
+}
+
+# bats test_tags=slow,ci
+@test "a holder with a password leaves a deposed primary that still responds" {
+	export REDISCLI_AUTH=hunter2
+	assert_leaves_deposed 'requirepass hunter2'
+}
+
+sentinel_connections()
+{
+	redis_cli sentinel info stats | sed -n 's/^total_connections_received:\([0-9]*\).*/\1/p'
+}
+
+# A renewal on a deposed primary would let the lock outlast the new primary's recovery period.
+# bats test_tags=slow,ci
+@test "a holder with passwords asks the sentinels before every renewal" {
+	redis_start 'requirepass hunter2'
+	redis_add_sentinel sentinel 'requirepass sentinel-hunter2'
+	write_password server hunter2
+	write_password sentinel sentinel-hunter2
+	url="$(redis_sentinel_url sentinel)&password_file=server&sentinel_password_file=sentinel"
+	assert_next 1 "$url"
+	before=$(sentinel_connections)
+	# The command reads one deadline for the grant, and one for each renewal.
+	# shellcheck disable=SC2016 # expanded by the command's shell
+	dlock --store-timeout 60s -s "$url" --ttl 3s name -- sh -c 'head -n 9 <&"$DLOCK_LEASE_FD"'
+	assert_compare "$(sentinel_connections)" -gt $((before + 9))
+}
+
+@test "a running client reads the sentinels' rotated password from its file" {
+	redis_start
+	redis_add_sentinel sentinel 'user app on >old-hunter2 +@all'
+	write_password password old-hunter2
+	url="$(redis_sentinel_url sentinel)&sentinel_user=app&sentinel_password_file=password"
+	paxosctl watch --store-timeout 60s -s "$url" key >events 2>&1 3>&- 4>&- &
+	wait_until 60 is_seen before
+	redis_cli sentinel acl setuser app '>new-hunter2'
+	write_password new new-hunter2
+	mv new password
+	redis_cli sentinel acl setuser app '<old-hunter2'
+	redis_cli primary client kill type normal
+	wait_until 60 is_seen rotated
 }
 
 # bats test_tags=slow,ci
