@@ -421,3 +421,59 @@ has_scope_without_id()
 	assert_stderr_has 'rpc resolve'
 	assert_runs '254 254 255'
 }
+
+# start_idempotent SCRIPT: start A and B with the idempotent method `safe`, which runs SCRIPT and
+# then `pay`. The first call kills its server.
+start_idempotent()
+{
+	local name
+
+	printf '%s\n' "$1" 'exec sh pay "$1"' >safe
+	for name in B A; do
+		offer safe "sh safe $name" 'idempotent = yes'
+		start "$name"
+	done
+	touch crash
+}
+
+@test "rpc: an idempotent call is not retried without all of its input" {
+	start_idempotent '[ ! -e crash ] || cat >/dev/null'
+	seq 400000 >input
+	run -120 rpc call --via unix:A,unix:B safe <input
+	assert_runs A
+}
+
+@test "rpc: an idempotent call without a key is not retried once it has printed something" {
+	mkfifo resume
+	start_idempotent 'echo started; [ ! -e crash ] || read -r _ <resume'
+	rpc call --no-input --via unix:A,unix:B safe >out 3>&- &
+	client=$!
+	wait_until 60 test -s out
+	echo >resume
+	assert_job_status "$client" 120
+	assert_runs A
+}
+
+@test "rpc: with --retries 0, a call that may have started does not fail over" {
+	start_idempotent :
+	run -120 rpc call --no-input -r 0 --via unix:A,unix:B safe
+	assert_runs A
+}
+
+@test "rpc: a call with a key resumes its output at another address of the same server" {
+	start A
+	ln -s A alias
+	mkfifo resume
+	sed -i '1i echo started; read -r _ <resume' pay
+	touch crash
+	rpc call --no-input -r 100 -t 60s -i k --via unix:alias,unix:A pay >out 3>&- &
+	client=$!
+	wait_until 60 test -s out
+	rm alias
+	echo >resume
+	wait "$served" || :
+	server=unix:A serve -m 'pay=sh pay A'
+	wait "$client"
+	assert_equal "$(cat out)" $'started\npaid on A'
+	assert_runs A
+}
