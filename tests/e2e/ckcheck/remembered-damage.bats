@@ -1095,3 +1095,29 @@ is_after()
 	update
 	diff -r p backup
 }
+
+# bats test_tags=slow,ci
+@test "ckcheck scrub: a file's second failure replaces its first in the backup state" {
+	rot p/1
+	run -1 ckcheck scrub -q S
+	wait_until 60 is_after "$(date +%s)"
+	cp -a backup/1 p
+	ckcheck scrub -q S
+	rot p/1
+	ln S.state snapshot # so that only the backup can be overwritten
+	on_full_disk scrub -q S
+	rm p/1
+	run -1 update
+	assert_equal "$(wc -l <S)" 12
+}
+
+@test "ckcheck update: a manifest can drop one of two algorithms, except for a failed file" {
+	{ md5sum --tag p/* && sha256sum --tag p/*; } >BOTH
+	ckcheck update -q BOTH p
+	failed=$(sha256sum --tag p/6)
+	rot p/6
+	run -1 ckcheck scrub -q BOTH
+	sed -i /^SHA256/d BOTH
+	run -1 ckcheck update -q BOTH p
+	assert_equal "$(grep ^SHA256 BOTH)" "$failed"
+}
