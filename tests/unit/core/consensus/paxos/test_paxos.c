@@ -402,3 +402,51 @@ static void test_paxos__a_member_gets_no_new_values_after_a_large_gap(void **sta
 	mem_free(out);
 	mem_free(r);
 }
+
+static void test_paxos__a_ballot_below_the_promised_one_is_refused(void **state)
+{
+	struct core_out *out = mem_zalloc(1, sizeof(*out));
+	struct paxos *r = new_member(out);
+	const uint64_t promised = 2 * PAXOS_TAGS + paxos_tag(2);
+	struct paxos_message prepare = { .type = PAXOS_PREPARE,
+					 .ballot = promised,
+					 .round = r->rules };
+
+	(void)state;
+	tell(r, prepare, 0, out);
+	prepare.ballot -= PAXOS_TAGS;
+	tell(r, prepare, 0, out);
+	assert_true(paxos_peer(r, 2)->owes_refusal);
+	assert_int_equal(r->promised, promised);
+	mem_free(out);
+	mem_free(r);
+}
+
+static void test_paxos__a_candidate_counts_only_complete_answers_to_its_ballot(void **state)
+{
+	struct core_out *out = mem_zalloc(1, sizeof(*out));
+	struct paxos *r = new_member(out);
+	struct paxos_message agree = { .type = PAXOS_AGREE };
+	struct paxos_message promise = { .type = PAXOS_PROMISE, .is_last = true };
+
+	(void)state;
+	paxos_campaign(r, /* is_forced */ true);
+	agree.ballot = promise.ballot = r->ballot;
+	paxos_campaign(r, /* is_forced */ false);
+	tell(r, agree, 0, out);
+	assert_int_equal(r->role, PAXOS_ASKING);
+	agree.ballot = r->ballot;
+	tell(r, agree, 0, out);
+	tell(r, promise, 0, out);
+	assert_int_equal(r->role, PAXOS_PREPARING);
+	/* The later parts of a promise may report values that have been chosen. */
+	promise.ballot = r->ballot;
+	promise.is_last = false;
+	tell(r, promise, 0, out);
+	assert_int_equal(r->role, PAXOS_PREPARING);
+	promise.is_last = true;
+	tell(r, promise, 0, out);
+	assert_int_equal(r->role, PAXOS_LEADER);
+	mem_free(out);
+	mem_free(r);
+}
