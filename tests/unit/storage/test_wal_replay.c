@@ -218,3 +218,72 @@ static void test_wal_replay__the_largest_record_is_replayed_and_read(void **stat
 	wal_close(wal);
 	unit_dir_remove(&dir);
 }
+
+static void expect_forgetful(void)
+{
+	wal_close(open_log());
+	assert_true(report.is_forgetful);
+	unit_dir_remove(&dir);
+}
+
+static void test_wal_replay__a_segment_without_either_head_is_a_loss(void **state)
+{
+	(void)state;
+	create_log(3, 3);
+	corrupt(0);
+	corrupt(SEGMENT_BYTES - WAL_HEADER_BYTES);
+	expect_forgetful();
+}
+
+static void test_wal_replay__a_segment_that_continues_another_history_is_a_loss(void **state)
+{
+	const uint32_t offset = header_at(PER_SEGMENT - 1);
+	uint8_t bytes[WAL_HEADER_BYTES];
+	struct wal_header h;
+	int fd;
+
+	(void)state;
+	create_log(PER_SEGMENT + 1, PER_SEGMENT + 1);
+	fd = open_segment();
+	assert_int_equal(fd_read_at(fd, bytes, sizeof(bytes), offset), sizeof(bytes));
+	assert_true(wal_header_decode(bytes, SEED, &h));
+	h.epoch++;
+	wal_header_encode(&h, SEED, bytes);
+	assert_int_equal(fd_write_at(fd, span_of(bytes, sizeof(bytes)), offset), 0);
+	fd_release(fd);
+	expect_forgetful();
+}
+
+/* Write a log that has only this record, which is durable. */
+static void create_log_of(const struct wal_record *record)
+{
+	struct wal_sync sync;
+	struct wal *wal;
+
+	dir = unit_dir_make_fast();
+	wal = open_log();
+	assert_int_equal(wal_append(wal, record, 1), 0);
+	assert_true(wal_sync_start(wal, &sync));
+	wal_sync_run(&sync);
+	assert_int_equal(wal_sync_end(wal, &sync), 0);
+	wal_close(wal);
+}
+
+static void test_wal_replay__a_vote_without_either_copy_is_a_loss(void **state)
+{
+	const struct wal_record vote = { .type = WAL_STATE, .body = SPAN_LITERAL("a vote for 2") };
+	const uint32_t body = header_at(0) + WAL_HEADER_BYTES;
+
+	(void)state;
+	create_log_of(&vote);
+	corrupt(body);
+	corrupt(body + (uint32_t)vote.body.len);
+	expect_forgetful();
+}
+
+static void test_wal_replay__a_base_without_its_snapshot_is_a_loss(void **state)
+{
+	(void)state;
+	create_log_of(&(struct wal_record){ .type = WAL_BASE, .index = 500 });
+	expect_forgetful();
+}

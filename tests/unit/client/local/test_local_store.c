@@ -8,6 +8,8 @@
 #include <errno.h>
 #include <signal.h>
 #include <sqlite3.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include "client/local/local_state.h"
 #include "core/kv/clock_revision.h"
@@ -421,5 +423,98 @@ static void test_local_store__a_missing_directory_is_reported_and_not_created(vo
 	assert_int_equal(store_open(&s, url, TIMEOUT_MS, &err), -ENOENT);
 	assert_non_null(strstr(err.text, "/mispelt does not exist"));
 	assert_int_equal(open_or_recreate(&s, url, &err), -ENOENT);
+	unit_dir_remove(&shared.dir);
+}
+
+/* --- Syncs. */
+
+static unsigned sync_count;
+
+/* These two override the functions of the C library. */
+int fsync(int fd)
+{
+	sync_count++;
+	return (int)syscall(SYS_fsync, fd);
+}
+
+int fdatasync(int fd)
+{
+	return fsync(fd);
+}
+
+/* Run a transaction of two operations, and return whether it has synced anything. */
+static bool syncs(struct store *s, struct kv_op first, struct kv_op second)
+{
+	struct kv_op ops[] = { { .type = KV_OP_TXN, .txn.success_count = 2 }, first, second };
+	struct kv_program program = { .ops = ops, .op_count = ARRAY_COUNT(ops) };
+	struct kv_reply reply;
+
+	kv_reply_init(&reply);
+	sync_count = 0;
+	assert_int_equal(store_run(s, &program, &reply, NULL), STORE_DONE);
+	kv_reply_release(&reply);
+	return sync_count > 0;
+}
+
+static struct kv_op put_op(const char *key, uint64_t lease)
+{
+	return (struct kv_op){ .type = KV_OP_PUT, .put = { .key = span_str(key), .lease = lease } };
+}
+
+static void test_local_store__only_what_ends_with_its_process_is_not_synced(void **state)
+{
+	const struct kv_op deletion = { .type = KV_OP_DELETE, .del.keys.key = SPAN_LITERAL("b") };
+	struct shared shared = share();
+	struct store *s = open_store(&shared);
+	uint64_t ttl_s = 600, lasting, owned;
+
+	(void)state;
+	assert_int_equal(store_lease_grant(s, STORE_NOBODY, &ttl_s, &lasting, NULL), STORE_DONE);
+	assert_int_equal(store_lease_grant(s, STORE_PROCESS, &ttl_s, &owned, NULL), STORE_DONE);
+	assert_true(syncs(s, put_op("a", owned), put_op("b", 0)));
+	assert_false(syncs(s, put_op("a", owned), put_op("c", owned)));
+	assert_true(syncs(s, put_op("b", lasting), put_op("a", owned)));
+	assert_true(syncs(s, put_op("a", owned), deletion));
+	sync_count = 0;
+	assert_int_equal(store_lease_renew(s, owned, &ttl_s, NULL), STORE_DONE);
+	assert_int_equal(sync_count, 0);
+	assert_int_equal(store_lease_revoke(s, lasting, NULL), STORE_DONE);
+	assert_int_not_equal(sync_count, 0);
+	store_free(s);
+	unit_dir_remove(&shared.dir);
+}
+
+/* Advance to the last reserved revision, as many locks would, and return it. */
+static uint64_t use_up_revisions(const struct shared *shared)
+{
+	struct rows_config config = { .path = shared->url + strlen("local:"),
+				      .timeout_ms = TIMEOUT_MS };
+	struct local_state l = { .path = NULL };
+	uint64_t revision;
+
+	assert_int_equal(local_state_open(&l, &config, NULL), 0);
+	assert_int_equal(local_state_begin(&l, ROWS_WRITE_NO_SYNC, NULL), 0);
+	revision = l.head.revision = l.head.reserved;
+	l.has_written = true;
+	assert_int_equal(local_state_commit(&l, NULL), 0);
+	assert_int_equal(l.head.reserved, revision);
+	local_state_release(&l);
+	return revision;
+}
+
+static void test_local_store__a_lock_beyond_the_reserved_revisions_is_synced(void **state)
+{
+	struct shared shared = share();
+	struct store *s = open_store(&shared);
+	uint64_t ttl_s = 600, owned, reserved;
+
+	(void)state;
+	assert_int_equal(store_lease_grant(s, STORE_PROCESS, &ttl_s, &owned, NULL), STORE_DONE);
+	(void)put(s, "kept", 1, 0);
+	reserved = use_up_revisions(&shared);
+	assert_true(syncs(s, put_op("a", owned), put_op("b", owned)));
+	assert_false(syncs(s, put_op("a", owned), put_op("b", owned)));
+	assert_true(use_up_revisions(&shared) > reserved + 2);
+	store_free(s);
 	unit_dir_remove(&shared.dir);
 }
