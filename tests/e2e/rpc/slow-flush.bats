@@ -8,13 +8,14 @@ load ../../lib/common
 load ../../lib/rpc
 load ../../lib/webhook
 
-# start LINE...: serve the method `deploy`. A flush hangs while the file `hung` exists.
+# start LINE...: serve the method `deploy`, which runs $deploy or `true`. A flush hangs while the
+# file `hung` exists.
 start()
 {
 	compile_preload hung_sync
 	touch hung
 	make_key secret
-	printf '%s\n' 'hook-listen = 127.0.0.1:0' '[method deploy]' 'command = true' \
+	printf '%s\n' 'hook-listen = 127.0.0.1:0' '[method deploy]' "command = ${deploy:-true}" \
 		'webhook = bearer secret' "$@" >rpc.conf
 	HUNG_SYNC=$PWD/hung LD_PRELOAD=$PWD/hung_sync.so start_hooks
 }
@@ -86,4 +87,17 @@ flush_count_is()
 	wait_until 30 test ! -e "/proc/$child"
 	bearer later -d ''
 	assert_equal "$code" 200
+}
+
+# bats test_tags=ci
+@test "slow flush: a webhook does not rely on a flush that began while its command ran" {
+	mkfifo finish
+	echo '! mkdir started || read -r _ <finish' >script
+	deploy='sh script' start 'webhook-reply = output' 'concurrency = 2'
+	bearer first -d '' 3>&- &
+	wait_until 30 test -e started
+	bearer second -d '' 3>&- &
+	wait_until 30 flush_count_is 1
+	echo >finish
+	wait_until 30 flush_count_is 2
 }

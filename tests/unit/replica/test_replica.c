@@ -616,6 +616,39 @@ static void test_replica__after_a_stall_expiry_waits_for_queued_renewals(void **
 	assert_false(lease_survives_stall(500, false));
 }
 
+/* Skip some time, give the only member another second, and return the store's number of ticks. */
+static uint64_t ticks_after(struct replicas *c, uint64_t seconds)
+{
+	struct kv_status status;
+
+	fake_clock_advance_ms(seconds * 1000);
+	renewal_ms = clock_now_ms() + 1000;
+	replicas_until(c, is_renewal_due);
+	kv_status(replica_kv(c->members[0].replica), &status);
+	return status.ticks;
+}
+
+/* A tick that came early would let the next leader expire a lease before its time. */
+static void test_replica__ticks_keep_their_interval_and_end_with_the_long_leases(void **state)
+{
+	struct replicas c = { 0 };
+	struct tally t = { .asked = 1 };
+	struct kv_entry entry = { .type = KV_ENTRY_LEASE_GRANT,
+				  .lease = 5,
+				  .ttl_s = KV_TICK_S + 60 };
+
+	(void)state;
+	replicas_make(&c, "raft", 1);
+	c.user = &t;
+	replica_write(c.members[0].replica, &entry, REPLICAS_PATIENCE_MS, count, &t);
+	replicas_until(&c, all_answered);
+	assert_int_equal(ticks_after(&c, KV_TICK_S - 10), 0);
+	assert_int_equal(ticks_after(&c, 20), 1);
+	assert_int_equal(ticks_after(&c, 60), 1); /* the lease expires */
+	assert_int_equal(ticks_after(&c, KV_TICK_S), 1);
+	replicas_end(&c);
+}
+
 static bool have_ten_seconds_passed(struct replicas *c)
 {
 	(void)c;

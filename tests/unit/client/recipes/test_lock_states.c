@@ -574,3 +574,80 @@ static void test_lock_states__a_delay_keeps_the_lease_beyond_the_process(void **
 	leave(&l);
 	end();
 }
+
+/* Renew a lease, and deliver the response only after its old deadline. */
+static enum store_result slow_renew(struct store *s, uint64_t lease, uint64_t *ttl_s_out,
+				    struct err *err)
+{
+	enum store_result result = world.real->lease_renew(s, lease, ttl_s_out, err);
+
+	fake_clock_advance_ms(200000);
+	return result;
+}
+
+static enum store_result accept_wait(struct store *, uint64_t, struct err *)
+{
+	return STORE_DONE;
+}
+
+/* A failover can bring back an expired lease after another client has taken the lock. */
+static void test_lock_states__a_late_renewal_does_not_count_if_the_store_fails_over(void **state)
+{
+	struct lock l;
+
+	(void)state;
+	begin();
+	assert_int_equal(enter(&l, &exclusive), LOCK_HELD);
+	world.faulty.lease_renew = slow_renew;
+	assert_int_equal(wait_after(&l, 500000), LOCK_HELD);
+	world.faulty.set_failover_wait = accept_wait;
+	assert_int_equal(wait_after(&l, 100000), LOCK_HELD);
+	assert_int_equal(wait_after(&l, 300000), LOCK_ENDED);
+	leave(&l);
+	end();
+}
+
+static enum store_result renewal_result;
+
+static enum store_result failing_renew(struct store *, uint64_t, uint64_t *, struct err *err)
+{
+	err_set(err, 0, "injected");
+	return renewal_result;
+}
+
+static void test_lock_states__failed_renewals_end_a_lock_at_its_deadline_or_a_loss(void **state)
+{
+	struct lock l;
+
+	(void)state;
+	begin();
+	world.faulty.lease_renew = failing_renew;
+	renewal_result = world.watch_result = STORE_UNAVAILABLE;
+	assert_int_equal(enter(&l, &exclusive), LOCK_HELD);
+	assert_int_equal(wait_after(&l, 599000), LOCK_HELD);
+	assert_int_equal(wait_after(&l, 1000), LOCK_ENDED);
+	leave(&l);
+	renewal_result = STORE_LOST;
+	assert_int_equal(enter(&l, &shared), LOCK_HELD);
+	assert_int_equal(wait_after(&l, 300000), LOCK_ENDED);
+	leave(&l);
+	end();
+}
+
+/* A failover can lose the key of a slot, and keep its holder's entry and lease. */
+static void test_lock_states__a_renewal_ends_a_lock_whose_slot_was_lost(void **state)
+{
+	struct lock l;
+
+	(void)state;
+	begin();
+	world.faulty.set_failover_wait = accept_wait;
+	assert_int_equal(enter(&l, &two_slots), LOCK_HELD);
+	(void)acquire_slot(&l);
+	assert_int_equal(wait_after(&l, 300000), LOCK_HELD);
+	delete_key(&l.slot_key);
+	world.watch_result = STORE_UNAVAILABLE; /* a watch reports no lost write */
+	assert_int_equal(wait_after(&l, 300000), LOCK_ENDED);
+	leave(&l);
+	end();
+}

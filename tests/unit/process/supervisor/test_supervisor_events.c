@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <sched.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <time.h>
@@ -265,4 +266,27 @@ static void test_supervisor_events__the_owner_acts_on_time_if_the_guard_hangs(vo
 	shared->now_ms += supervisor_left_ms(j.supervisor);
 	assert_false(finish(&j));
 	assert_int_equal(j.result.end, SUPERVISOR_EXPIRED);
+}
+
+/* Set the time, signal a process, and wait until the parent has reacted or the job has ended. */
+static void signal_at(struct job *j, uint64_t ms, pid_t pid, int number)
+{
+	shared->now_ms = ms;
+	assert_int_equal(kill(pid, number), 0);
+	while (shared->parent_timeout_ms != (int)(KILL_MS - ms) &&
+	       !supervisor_has_ended(j->supervisor, &j->result))
+		(void)sched_yield();
+}
+
+static void test_supervisor_events__a_late_extension_spares_no_leftover(void **state)
+{
+	struct job j = start("trap '' TERM; trap 'exit 0' USR1", SUPERVISOR_LEAVE);
+
+	(void)state;
+	signal_at(&j, TERM_MS + 1, j.parent, SIGCHLD);
+	supervisor_extend(j.supervisor, KILL_MS, KILL_MS);
+	signal_at(&j, TERM_MS + 2, j.command, SIGUSR1);
+	shared->now_ms = KILL_MS;
+	(void)kill(j.parent, SIGCHLD);
+	assert_false(finish(&j));
 }
