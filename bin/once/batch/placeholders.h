@@ -9,7 +9,8 @@
  *	{/.}	a.tar
  *
  * The other syntax of that program is refused, because as literal text it would give every item the
- * same file name. {{.}} is text, and so is {1} in a command that has $1 or a placeholder.
+ * same file name. {{.}} is text, and so is a count such as [0-9]{1} in a command that has $1 or a
+ * placeholder.
  */
 #ifndef ONCE_BATCH_PLACEHOLDERS_H
 #define ONCE_BATCH_PLACEHOLDERS_H

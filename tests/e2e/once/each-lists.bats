@@ -119,6 +119,17 @@ refuses()
 	assert_equal "$(once each -q 4 -- sh -c 'echo "a{1}" "$1"' sh <<<i)" 'a{1} i'
 }
 
+@test "placeholders: {1} is refused in a file name, even if the command uses the item" {
+	local name counts=('a{1}' 'a{1}b' '^.{1}$' '\d{1}-(a|b){1}.txt' 's/[0-9]{1}.x//' 'stash@{1}')
+
+	for name in '{1}' '{1}.jpg' 'out/{1}' 'old-{1}' 'old_{1}' '--out={1}' 'img{1}.jpg'; do
+		refuses 64 a '{1} of GNU parallel' -- act {} "$name"
+		refuses 64 a '{1} of GNU parallel' -c "act \"\$1\" \"$name\""
+	done
+	refuses 64 a '{1} of GNU parallel' --on-crash 'ask:cmp "$1" out/{1}' -- act {}
+	assert_equal "$(once each -q b -- echo "${counts[@]}" {} <<<i)" "${counts[*]} i"
+}
+
 @test "lines: a row may have an empty last column, and its key is the whole row" {
 	printf 'a\t1\nb\t\nb\t\t\r\n' | once each -q b -- printf '[%s]' >out
 	assert_equal "$(<out)" $'[a\t1][b\t][b\t\t]'
