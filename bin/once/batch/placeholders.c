@@ -192,22 +192,12 @@ static bool has_first_parameter(const char *word)
 	return strstr(word, "$1") != NULL || strstr(word, "${1") != NULL;
 }
 
-/*
- * Return whether `at`, which points into a word, starts a {1} that may be a count in a regular
- * expression, or git's @{1}. That of out/{1} or img{1}.jpg would be part of a file name.
- */
-static bool may_be_count(const char *word, const char *at)
+/* Return whether a word has {1} at `at`, after ], ), @ or an escape such as \d. */
+static bool is_count(const char *word, const char *at)
 {
-	const char *after;
-
 	if (at == word || strncmp(at, "{1}", strlen("{1}")) != 0)
 		return false;
-	if (strchr("])@", at[-1]) != NULL)
-		return true;
-	after = at + strlen("{1}");
-	if (after[0] == '.' && isalnum((uint8_t)after[1]))
-		return false; /* an extension follows */
-	return at[-1] == '.' || isalnum((uint8_t)at[-1]);
+	return strchr("])@", at[-1]) != NULL || (at - word > 1 && at[-2] == '\\');
 }
 
 /* uses_item means that the command has $1 or a placeholder, so it needs no {1} for the item. */
@@ -220,8 +210,8 @@ static int check_word(const char *word, enum word_kind kind, bool uses_item, str
 			continue; /* a parameter of the shell, such as ${1} or ${#} */
 		if (at > word && at[-1] == '@' && at[1] == '-')
 			continue; /* an earlier branch of git, such as @{-1} */
-		if (uses_item && may_be_count(word, at))
-			continue;
+		if (uses_item && is_count(word, at))
+			continue; /* of a regular expression, or git's @{1} */
 		if (refuse_unsupported(at, err) < 0)
 			return -EINVAL;
 		if (kind == ARGUMENT || p == NO_PLACEHOLDER)

@@ -115,14 +115,14 @@ refuses()
 	refuses 64 a '{} is not replaced' -c 'mv "$1" {}.old'
 	assert_equal "$(once each -q 1 -- echo '[0-9]{1}' {/} <<<d/i)" '[0-9]{1} i'
 	assert_equal "$(once each -q 2 -c 'echo "HEAD@{1}" "$1"' <<<i)" 'HEAD@{1} i'
-	assert_equal "$(once each -q 3 -c 'echo "a{1}" "${1%.*}"' <<<i.x)" 'a{1} i'
-	assert_equal "$(once each -q 4 -- sh -c 'echo "a{1}" "$1"' sh <<<i)" 'a{1} i'
+	assert_equal "$(once each -q 3 -c 'echo "[a]{1}" "${1%.*}"' <<<i.x)" '[a]{1} i'
+	assert_equal "$(once each -q 4 -- sh -c 'echo "(a){1}" "$1"' sh <<<i)" '(a){1} i'
 }
 
 @test "placeholders: {1} is refused in a file name, even if the command uses the item" {
-	local name counts=('a{1}' 'a{1}b' '^.{1}$' '\d{1}-(a|b){1}.txt' 's/[0-9]{1}.x//' 'stash@{1}')
+	local name counts=('\d{1}-(a|b){1}.txt' 's/[0-9]{1}.x//' 'stash@{1}')
 
-	for name in '{1}' '{1}.jpg' 'out/{1}' 'old-{1}' 'old_{1}' '--out={1}' 'img{1}.jpg'; do
+	for name in '{1}' '{1}.jpg' 'out/{1}' 'old-{1}' 'old_{1}' '--out={1}' 'img{1}' 'log.{1}'; do
 		refuses 64 a '{1} of GNU parallel' -- act {} "$name"
 		refuses 64 a '{1} of GNU parallel' -c "act \"\$1\" \"$name\""
 	done
