@@ -293,16 +293,17 @@ during_read()
 # shellcheck disable=SC2016,SC2034 # the tests pass it to commands
 ONCE_PID='$(ps -o ppid= -p $(ps -o ppid= -p $PPID))'
 
-# wait_until SECONDS COMMAND...: retry COMMAND until it succeeds, or fail after SECONDS.
+# wait_until SECONDS COMMAND...: retry COMMAND until it succeeds, or fail after SECONDS. A long
+# wait polls less often, because the waiting tests would otherwise keep the processors busy.
 wait_until()
 {
-	local deadline=$((SECONDS + $1)) text
+	local deadline=$((SECONDS + $1)) text tries=0
 
 	text="${*:2}"
 	shift
 	until "$@" >/dev/null 2>&1; do
 		((SECONDS < deadline)) || fail "waited too long for: $text" || return 1
-		sleep 0.02
+		if ((++tries < 25)); then sleep 0.02; else sleep 0.1; fi
 	done
 }
 
