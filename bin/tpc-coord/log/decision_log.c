@@ -899,3 +899,8 @@ bool decision_log_is_stale(const struct decision_log *l)
 {
 	return l->is_stale;
 }
+
+bool decision_log_is_in_doubt(const struct decision_log *l, const struct txn_entry *t)
+{
+	return l->is_stale && txn_entry_is_presumed_aborted(t);
+}

@@ -105,6 +105,9 @@ uint64_t decision_log_coordinator(const struct decision_log *l);
 void decision_log_set_stale(struct decision_log *l, bool is_stale);
 bool decision_log_is_stale(const struct decision_log *l);
 
+/* Return whether the log is stale and may lack the commit of t, so that an operator must decide. */
+bool decision_log_is_in_doubt(const struct decision_log *l, const struct txn_entry *t);
+
 /* What must happen to a prepared branch, according to the log that created it. */
 enum branch_verdict {
 	VERDICT_UNFINISHED, /* its transaction has not ended, and will finish it */

@@ -366,8 +366,11 @@ void orphan_sweep_report(const struct orphan_sweep *s)
 
 size_t orphan_sweep_undecided_count(const struct orphan_sweep *s)
 {
+	const struct txn_entry *t = txn_table_first(decision_log_table(s->coordinator.log));
 	size_t count = 0;
 
+	for (; t != NULL; t = txn_table_next(t))
+		count += decision_log_is_in_doubt(s->coordinator.log, t);
 	for (size_t i = 0; i < s->list_count; i++)
 		count += s->lists[i].undecided;
 	return count;

@@ -45,7 +45,7 @@ void orphan_sweep_free(struct orphan_sweep *s);
 /* Log a line for each participant at which branches were resolved, left prepared or lost. */
 void orphan_sweep_report(const struct orphan_sweep *s);
 
-/* Return the number of branches that stay prepared because their decision is unknown. */
+/* Return the number of orphans and unfinished transactions whose decision the log may lack. */
 size_t orphan_sweep_undecided_count(const struct orphan_sweep *s);
 
 /*

@@ -697,10 +697,12 @@ static bool resolve(struct request *req, struct transaction *t)
 	return false;
 }
 
-/* Like resolve, but hold the decision back if the last agent may have committed. */
+/* Like resolve, but hold the decision back while recovery or the last agent may still decide. */
 static bool start_resolve(struct request *req, struct transaction *t)
 {
-	if (!transaction_is_agent_in_doubt(t))
+	bool is_recovering = req->restored != NULL && transaction_outcome(t) == TRANSACTION_OPEN;
+
+	if (!transaction_is_agent_in_doubt(t) && !is_recovering)
 		return resolve(req, t);
 	req->awaits_agent = true;
 	req->end_ms = loop_now_ms(req->owner->loop) + req->message.timeout_ms;

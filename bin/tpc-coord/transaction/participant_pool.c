@@ -362,9 +362,11 @@ static void on_list_end(void *arg, enum txn_answer answer, const char *why)
 static void start_list(struct pooled_participant *p)
 {
 	uint64_t deadline_ms = 0;
+	struct err err;
 
 	if (p->active != NULL || p->waiting == NULL)
 		return;
+	(void)create_if_missing(p, &err); /* a failure is reported in the answer */
 	p->active = p->waiting;
 	p->waiting = NULL;
 	p->has_outage = false;

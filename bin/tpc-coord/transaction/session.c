@@ -2,7 +2,9 @@
  * Opens and closes the event loop, decision log and participant pool in which transactions run.
  *
  * Transactions that an earlier process left unfinished are resumed as soon as the log is opened,
- * because they may hold locks in the participants that new transactions need.
+ * because they may hold locks in the participants that new transactions need. An abort is presumed
+ * only after the log's participants were listed, because any of them may show that the log is an
+ * old copy. A participant that does not answer shows nothing, and delays the abort only briefly.
  */
 #include "bin/tpc-coord/transaction/session.h"
 
@@ -10,6 +12,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/num.h"
 #include "collections/tree.h"
 #include "os/log.h"
 #include "bin/tpc-coord/log/log_directory.h"
@@ -27,6 +30,7 @@ struct session {
 	struct transaction **restored; /* transactions that a dead process left unfinished */
 	size_t restored_count;
 	size_t busy_index; /* where session_is_busy resumes its search of `restored` */
+	size_t listing_count; /* unanswered listings of list_participants */
 	struct tree unrestored; /* numbers of the transactions that could not be restored */
 };
 
@@ -76,6 +80,48 @@ static void restore_unfinished(struct session *s)
 		}
 		s->restored[s->restored_count++] = restored;
 	}
+}
+
+static void on_listed(void *arg, enum txn_answer answer, const char *why)
+{
+	struct session *s = arg;
+
+	(void)answer, (void)why; /* the pool records whether the log is stale */
+	if (--s->listing_count > 0)
+		return;
+	for (size_t i = 0; i < s->restored_count; i++)
+		transaction_note_listed(s->restored[i]);
+}
+
+/* List all participants of the log, and then let the restored transactions presume their aborts. */
+static void list_participants(struct session *s)
+{
+	const struct tree *addresses = &decision_log_table(s->coordinator.log)->participants;
+	uint64_t deadline_ms = loop_now_ms(s->coordinator.loop) +
+			       num_min(s->options.timeout_ms, TRANSACTION_LISTING_MS);
+
+	s->listing_count = 1; /* one extra, so that a synchronous answer does not end the count */
+	for (struct tree_node *n = tree_first(addresses); n != NULL; n = tree_next(n)) {
+		char *address = mem_copy(tree_key(n).data, tree_key(n).len);
+		struct err err; /* the rollback or the sweep reports a failure */
+		struct pooled_participant *participant =
+			participant_pool_open(s->coordinator.participants, address, &err);
+
+		mem_free(address);
+		if (participant == NULL)
+			continue;
+		s->listing_count++;
+		pooled_participant_verify(participant, NULL, deadline_ms, on_listed, s);
+	}
+	on_listed(s, TXN_DONE, "");
+}
+
+static bool has_presumed_abort(const struct txn_table *table)
+{
+	for (struct txn_entry *t = txn_table_first(table); t != NULL; t = txn_table_next(t))
+		if (txn_entry_is_presumed_aborted(t))
+			return true;
+	return false;
 }
 
 /* Choose the log for a name: the log in which it is unfinished, or else LOG_DIRECTORY_ANY. */
@@ -131,6 +177,8 @@ static void start(struct session *s)
 	s->coordinator.retain_ms = s->options.retain_ms;
 	s->coordinator.stores = decision_stores_new(s->coordinator.loop, s->options.tls);
 	restore_unfinished(s);
+	if (has_presumed_abort(decision_log_table(s->coordinator.log)))
+		list_participants(s);
 }
 
 enum exit_code session_open(struct session **out, const struct session_options *options)

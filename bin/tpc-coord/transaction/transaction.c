@@ -48,6 +48,8 @@ struct transaction {
 	bool has_begun; /* the state machine runs, after the probes or a recovery from the store */
 	bool wants_commit, wants_abort; /* requests that begin() applies if they came earlier */
 	bool is_advancing; /* advance() is running */
+	bool is_presumed_aborted; /* it was restored with txn_entry_is_presumed_aborted */
+	bool has_listed; /* transaction_note_listed was called */
 	/* this process has recorded why the transaction is pending; see write_note */
 	bool has_note;
 	char *why;
@@ -72,6 +74,22 @@ static void probe_more(struct transaction *t);
 static bool is_at_deadline(const struct transaction *t)
 {
 	return !t->recorder.is_restored && loop_now_ms(t->coordinator.loop) + 1 >= t->deadline_ms;
+}
+
+/* Return whether the transaction is being aborted only because the log has no commit. */
+static bool is_presuming_abort(const struct transaction *t)
+{
+	return t->is_presumed_aborted && t->txn.state == TXN_ABORTING && !t->txn.is_resolved;
+}
+
+static bool awaits_listing(const struct transaction *t)
+{
+	return is_presuming_abort(t) && !t->has_listed;
+}
+
+bool transaction_may_lack_commit(const struct transaction *t)
+{
+	return is_presuming_abort(t) && decision_log_is_stale(t->coordinator.log);
 }
 
 /* Append to an abort reason the names of the participants that have not answered yet. */
@@ -249,12 +267,32 @@ static void on_branch_answer(void *arg, struct branch *branch, const struct bran
 	advance(t);
 }
 
-static void on_branch_retry(void *arg, struct branch *b)
+static void retry_branch(struct branch *b)
 {
-	struct transaction *t = arg;
+	struct transaction *t = b->config.arg;
 
 	txn_retry(&t->txn, b->number);
 	advance(t);
+}
+
+static void on_listed_for_retry(void *arg, enum txn_answer answer, const char *why)
+{
+	(void)answer, (void)why; /* the pool records whether the log is stale */
+	retry_branch(arg);
+}
+
+/* A participant that has returned may show that the log is an old copy, so list it first. */
+static void on_branch_retry(void *arg, struct branch *b)
+{
+	struct transaction *t = arg;
+	uint64_t deadline_ms = loop_now_ms(t->coordinator.loop) +
+			       num_min(t->options.timeout_ms, TRANSACTION_LISTING_MS);
+
+	if (is_presuming_abort(t))
+		pooled_participant_verify(b->participant, NULL, deadline_ms, on_listed_for_retry,
+					  b);
+	else
+		retry_branch(b);
 }
 
 /*
@@ -276,6 +314,13 @@ static void call_participant(struct transaction *t, const struct txn_effect *e)
 		branch_call(&t->branches[e->branch], e->verb, deadline_ms);
 }
 
+static bool may_advance(const struct transaction *t)
+{
+	if (t->recorder.is_unknown)
+		return false; /* the log has failed, so no further step is safe */
+	return !awaits_listing(t) && !transaction_may_lack_commit(t);
+}
+
 /*
  * Make all the calls and write all the records that the state machine requests now. If a
  * participant answers synchronously, the nested call of advance returns at once, and the outer loop
@@ -288,8 +333,7 @@ static void advance(struct transaction *t)
 	if (t->is_advancing || !t->has_begun)
 		return;
 	t->is_advancing = true;
-	/* If the log has failed and left the outcome unknown, no further step is safe. */
-	while (!t->recorder.is_unknown && txn_next(&t->txn, &e)) {
+	while (may_advance(t) && txn_next(&t->txn, &e)) {
 		if (e.is_record && e.record == TXN_RECORD_ABORT)
 			describe_abort(t);
 		if (e.is_record)
@@ -594,6 +638,7 @@ struct transaction *transaction_restore(const struct coordinator *c, const struc
 
 	t->recorder.number = known->number;
 	t->recorder.is_restored = true;
+	t->is_presumed_aborted = txn_entry_is_presumed_aborted(known);
 	if (d->store.len > 0 && !open_store(t, d->store, err)) {
 		transaction_free(t);
 		return NULL;
@@ -615,6 +660,12 @@ struct transaction *transaction_restore(const struct coordinator *c, const struc
 	t->has_begun = true;
 	advance(t);
 	return t;
+}
+
+void transaction_note_listed(struct transaction *t)
+{
+	t->has_listed = true;
+	advance(t);
 }
 
 /* --- Commands and queries. */
@@ -701,8 +752,15 @@ bool transaction_resolve(struct transaction *t, bool is_commit, struct span reas
 					       .number = t->recorder.number,
 					       .body = reason };
 
-	if (t->recorder.store != NULL || !t->has_begun || !txn_resolve(&t->txn, is_commit))
+	if (t->recorder.store != NULL || !t->has_begun)
 		return false;
+	if (transaction_may_lack_commit(t) && t->call_count == 0 &&
+	    !recorder_is_busy(&t->recorder)) {
+		txn_resolve_presumed(&t->txn, is_commit);
+		t->recorder.description.is_retryable = false;
+	} else if (!txn_resolve(&t->txn, is_commit)) {
+		return false;
+	}
 	/* advance writes the decision */
 	decision_log_write(t->coordinator.log, &record, NULL, NULL);
 	advance(t);
@@ -747,7 +805,7 @@ enum transaction_outcome transaction_outcome(const struct transaction *t)
 {
 	if (t->recorder.is_unknown)
 		return TRANSACTION_UNKNOWN;
-	if (!t->has_begun || !txn_is_decided(&t->txn))
+	if (!t->has_begun || !txn_is_decided(&t->txn) || transaction_may_lack_commit(t))
 		return TRANSACTION_OPEN;
 	if (txn_is_mixed(&t->txn))
 		return TRANSACTION_MIXED;
@@ -832,7 +890,8 @@ bool transaction_is_aborting(const struct transaction *t)
 
 bool transaction_is_waiting(const struct transaction *t)
 {
-	return t->call_count == 0 && !recorder_is_busy(&t->recorder) && t->probing_count == 0;
+	return t->call_count == 0 && !recorder_is_busy(&t->recorder) && t->probing_count == 0 &&
+	       !awaits_listing(t);
 }
 
 uint64_t transaction_deadline_ms(const struct transaction *t)

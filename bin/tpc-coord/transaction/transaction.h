@@ -17,7 +17,9 @@
 #include "bin/tpc-coord/transaction/participant_pool.h"
 
 enum {
-	TRANSACTION_ROLLBACK_MS = 2000 /* a rollback gets this long, however short the timeout is */
+	TRANSACTION_ROLLBACK_MS = 2000, /* a rollback gets this long, however short the timeout */
+	/* How long a listing may delay a presumed abort; less than the default lock timeout. */
+	TRANSACTION_LISTING_MS = 4000
 };
 
 /* State that all transactions of one log share. */
@@ -72,9 +74,20 @@ struct transaction *transaction_new(const struct coordinator *c, const struct tx
  * Restore an unfinished transaction from the log, and start finishing it. Only timeout_ms,
  * on_change and arg are taken from the options. Set err and return NULL if its records are damaged
  * or its store cannot be opened.
+ *
+ * An abort that is only presumed (txn_entry_is_presumed_aborted) waits for transaction_note_listed.
  */
 struct transaction *transaction_restore(const struct coordinator *c, const struct txn_entry *known,
 					const struct transaction_options *options, struct err *err);
+
+/* Report that the log's participants have had the chance to show that it is an old copy. */
+void transaction_note_listed(struct transaction *t);
+
+/*
+ * Return whether recovery has stopped short of an abort, because the log is an old copy that may
+ * lack the commit. The outcome then stays open until transaction_resolve.
+ */
+bool transaction_may_lack_commit(const struct transaction *t);
 
 /*
  * Free a transaction. If calls are outstanding, the loop must have stopped and the participant pool
@@ -105,7 +118,7 @@ bool transaction_abort(struct transaction *t, const char *why, const char *hint)
 /*
  * Apply an operator's decision in place of the last agent's (the participant that cannot prepare,
  * whose commit decides the outcome). reason is written to the log. Return false if the transaction
- * is not waiting for a last agent.
+ * waits neither for a last agent nor, with transaction_may_lack_commit, for an operator.
  */
 bool transaction_resolve(struct transaction *t, bool is_commit, struct span reason);
 

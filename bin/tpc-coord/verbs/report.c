@@ -312,6 +312,13 @@ enum exit_code report_transaction(const struct transaction *t, bool is_json, str
 	return code;
 }
 
+void report_old_copy(const char *gid)
+{
+	log_error_hint(
+		LOG_TEXT("%s: the transaction may have committed: its log is an old copy", gid),
+		DECISION_LOG_DAMAGE_HINT);
+}
+
 enum exit_code report_recovered(const struct transaction *t, bool is_json, struct out *out)
 {
 	struct span gid = span_str(transaction_gid(t));
@@ -322,10 +329,14 @@ enum exit_code report_recovered(const struct transaction *t, bool is_json, struc
 	reply_collect(t, &reply, &texts);
 	print_line(gid, &reply, is_json, out);
 	explain(gid, &reply);
-	/* After a loss, explain() has already given the store's hint. */
-	if (describe_unfinished(&reply) != NULL && !transaction_is_stopped_by_loss(t))
-		suggest_repair(t, reply.pending, describe_unfinished(&reply));
 	code = report_status(&reply);
+	if (transaction_may_lack_commit(t)) {
+		report_old_copy(transaction_gid(t));
+		code = EXIT_MALFORMED;
+	} else if (describe_unfinished(&reply) != NULL && !transaction_is_stopped_by_loss(t)) {
+		/* After a loss, explain() has already given the store's hint. */
+		suggest_repair(t, reply.pending, describe_unfinished(&reply));
+	}
 	arena_release(&texts);
 	return code;
 }

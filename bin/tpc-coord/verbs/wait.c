@@ -39,10 +39,10 @@ static void on_timeout(void *arg)
 		start_grace_period(w);
 }
 
-/* Return whether a restored transaction cannot get its decision from the store. */
+/* Return whether a restored transaction cannot get its decision from the store or the log. */
 static bool needs_operator(const struct transaction *t)
 {
-	return transaction_has_expired(t) ||
+	return transaction_has_expired(t) || transaction_may_lack_commit(t) ||
 	       (transaction_is_stopped_by_loss(t) && transaction_protocol(t) == NULL);
 }
 

@@ -240,6 +240,12 @@ bool txn_is_agent_in_doubt(const struct txn *t);
 bool txn_resolve(struct txn *t, bool is_commit);
 
 /*
+ * Replace the abort of a restored transaction with an operator's decision, because the log may lack
+ * its commit. The state must be TXN_ABORTING, and no call or write may be in progress.
+ */
+void txn_resolve_presumed(struct txn *t, bool is_commit);
+
+/*
  * End the transaction at an operator's request. Answers to outstanding calls are ignored. No
  * further effects are produced, so prepared branches stay prepared.
  */

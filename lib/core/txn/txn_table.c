@@ -116,6 +116,15 @@ bool txn_entry_is_outcome_unknown(const struct txn_entry *t)
 	return t->is_ended && t->last == TXN_RECORD_BEGIN && t->description.store.len > 0;
 }
 
+bool txn_entry_is_presumed_aborted(const struct txn_entry *t)
+{
+	if (t->is_ended || t->is_damaged || t->last == TXN_RECORD_COMMIT)
+		return false;
+	if (t->agent != TXN_NO_BRANCH || t->description.store.len > 0)
+		return false; /* the last agent or the store has the outcome */
+	return !t->description.is_dry_run;
+}
+
 bool txn_entry_has_shared_name(const struct txn_entry *t)
 {
 	return txn_description_has_chosen_name(&t->description) && t->description.store.len > 0;
@@ -301,8 +310,11 @@ static bool is_agent_valid(const struct txn_entry *t)
 /* Note a begin, agent, commit or abort record. Return false if it leaves an invalid agent. */
 static bool advance_last_record(struct txn_entry *t, enum txn_record last, uint32_t agent)
 {
-	/* A compaction repeats earlier records, so never move backward. */
-	if (last > t->last)
+	/* An operator, who leaves a reason, may commit what an old copy of the log has aborted. */
+	bool overrides_abort = last == TXN_RECORD_COMMIT && t->reason != NULL;
+
+	/* A compaction repeats earlier records, so never move backward otherwise. */
+	if (last > t->last || overrides_abort)
 		t->last = last;
 	if (last == TXN_RECORD_AGENT)
 		t->agent = agent;

@@ -404,8 +404,63 @@ assert_copy_keeps_branch()
 		'exec ./plain "$@"' >hook
 	chmod +x hook
 	tpc-coord run --log log --id a plan # the copy has its beginning, but not its commit
+	tpc-coord recover --log old # nothing shows yet that it is a copy
 	tpc-coord run --log log --id b plan
 	assert_copy_keeps_branch a
+}
+
+# restore_with_x_undecided PLAN: leave "log" as an old copy that has x undecided, and a branch of a
+# later process in the directory "late".
+restore_with_x_undecided()
+{
+	mkdir late
+	# shellcheck disable=SC2016 # the quoted text is a script
+	printf '%s\n' '#!/bin/sh' 'HOOK_DIR=$PWD/late exec ./hook "$@"' >other
+	chmod +x other
+	sed s/hook/other/ plan >other.plan
+	tpc-coord run --log log other.plan
+	HOOK_LAST=prepare:two run -137 tpc-coord run --log log --id x "$1"
+	cp -a log old
+	cp -a state saved
+	tpc-coord recover --log log
+	tpc-coord run --log log other.plan
+	HOOK_KILL=commit:one run -137 tpc-coord run --log log other.plan
+	rm -r log state
+	mv old log
+	mv saved state
+}
+
+@test "tpc-coord: an old copy of the log aborts a transaction only if an operator says so" {
+	restore_with_x_undecided plan
+	run -65 tpc-coord run --log log --id x plan
+	ls state/tpc.*.1.x
+	run tpc-coord list --log log
+	assert_output_has $'x\tdamaged\t'
+	run_tool tpc-coord resolve --log log --reason test x abort
+	assert_status 0
+	assert_output_is $'x\taborted\t-'
+	assert_no_output ls state
+}
+
+@test "tpc-coord: serve lists a participant that has returned before it repeats a rollback" {
+	printf '%s\n' 'two exec:./hook' ' world' >x.plan
+	restore_with_x_undecided x.plan
+	mv late/tpc.* state
+	mv hook plain
+	# The hook is down until the first attempt at the rollback.
+	# shellcheck disable=SC2016 # the quoted text is a script
+	printf '%s\n' '#!/bin/sh' '[ ! -e up ] || exec ./plain "$@"' \
+		'[ "$1" != rollback ] || touch up' '[ "$1" = status ]' >hook
+	chmod +x hook
+	start_serve --log log --every 1h
+	wait_until 60 is_x_in_doubt
+	stop_serve
+	ls state/tpc.*.x
+}
+
+is_x_in_doubt()
+{
+	tpc-coord outcome --log log x 2>&1 | grep 'its log is an old copy'
 }
 
 @test "tpc-coord: the sweep of a waiting run does not forget damaged records" {

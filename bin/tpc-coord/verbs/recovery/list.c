@@ -36,14 +36,14 @@ static const struct opt options[] = {
 };
 
 /* Return the word in the "state" column for a transaction in a log. */
-static const char *state_of(const struct txn_entry *t, bool is_log_in_use)
+static const char *state_of(const struct txn_entry *t, const struct inspected_log *log)
 {
 	struct txn restored;
 
 	if (t->is_mixed)
 		return "mixed";
-	if (t->is_damaged)
-		return "damaged"; /* its description is lost */
+	if (t->is_damaged || decision_log_is_in_doubt(log->log, t))
+		return "damaged"; /* its description is lost, or its commit may be */
 	if (t->is_released)
 		return "released"; /* rolled back, and its name is free again */
 	if (txn_entry_is_outcome_unknown(t))
@@ -52,7 +52,7 @@ static const char *state_of(const struct txn_entry *t, bool is_log_in_use)
 		return t->last == TXN_RECORD_COMMIT ? "committed" : "aborted";
 	if (txn_entry_may_have_expired(t, clock_wall_ms()))
 		return "unknown";
-	if (is_log_in_use)
+	if (log->is_used)
 		return "running";
 	/* Its process is gone, so the state is what recovery will do. */
 	if (t->last == TXN_RECORD_COMMIT)
@@ -99,7 +99,7 @@ static void write_txn(const struct inspection *inspection, const struct inspecte
 		row_nothing(&row, "gid");
 	else
 		row_text(&row, "gid", t->description.gid);
-	row_text(&row, "state", span_str(state_of(t, log->is_used)));
+	row_text(&row, "state", span_str(state_of(t, log)));
 	row_number(&row, "age_s", now_ms > begun_ms ? (now_ms - begun_ms) / 1000 : 0);
 	if (t->is_ended)
 		row_nothing(&row, "locks");

@@ -114,6 +114,10 @@ static enum exit_code report_from_log(const struct outcome_config *c, const char
 	/* Another host may have used a name that is unknown here, even if this one has no log. */
 	if (r < 0 && log_directory_exit_code(r) == EXIT_NO_INPUT)
 		code = name_claim_check_free(NULL, gid);
+	if (r == 0 && decision_log_is_in_doubt(match.log, match.entry)) {
+		report_old_copy(gid);
+		code = EXIT_UNKNOWN;
+	}
 	if (code == EXIT_YES)
 		code = r < 0 ? log_directory_fail(r, &err) : report_entry(c, match.entry, gid, out);
 	decision_log_close(match.log);

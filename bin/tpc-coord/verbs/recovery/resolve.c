@@ -9,6 +9,7 @@
  *
  * - If a participant commits without preparing (the "last agent"), it is asked first whether it has
  *   committed, because its commit decides the transaction.
+ * - If the log is an old copy, the operator may commit although branches are missing.
  * - If `tpc-coord serve` is using the log, the request is forwarded to that daemon.
  * - If the log is lost, a prepared transaction is resolved directly at its participant.
  * - With --store, both verbs work on the store instead of a log; see store_repair.h.
@@ -167,7 +168,7 @@ struct manual_decision {
 	const char *gid;
 	bool is_commit;
 	uint64_t coordinator, number; /* identify the attempt that can_commit has checked */
-	bool is_left_to_agent; /* decide wrote nothing, because the last agent must be asked */
+	bool is_deferred; /* decide wrote nothing, and transaction_resolve applies the decision */
 	bool is_asking; /* the loop is waiting for the last agent's answer */
 	struct wait_context wait;
 };
@@ -220,7 +221,9 @@ static enum exit_code decide(void *arg, struct decision_log *log, const struct t
 
 	if (entry->last != TXN_RECORD_COMMIT && txn_entry_has_shared_name(entry))
 		return refuse_stored(decision, entry);
-	if (entry->last == wanted)
+	/* An old copy of the log decides nothing, so even a recorded abort does not count. */
+	decision->is_deferred = decision_log_is_in_doubt(log, entry);
+	if (decision->is_deferred || entry->last == wanted)
 		return EXIT_YES;
 	if (entry->last == TXN_RECORD_COMMIT || entry->last == TXN_RECORD_ABORT)
 		return refuse_decided(entry->description.gid, entry->last == TXN_RECORD_COMMIT);
@@ -234,9 +237,9 @@ static enum exit_code decide(void *arg, struct decision_log *log, const struct t
 		return EXIT_NO;
 	}
 	/* A last agent may already have committed, so query_last_agent must ask it first. */
-	decision->is_left_to_agent =
+	decision->is_deferred =
 		txn_entry_restore(entry, &restored) && restored.state == TXN_DECIDING;
-	if (decision->is_left_to_agent)
+	if (decision->is_deferred)
 		return EXIT_YES;
 	/* Write the reason first, so that the sync of the decision covers both records. */
 	decision_log_write(log, &records[0], NULL, NULL);
@@ -296,7 +299,7 @@ static enum exit_code finish(struct manual_decision *decision, struct out *out)
 	wait->timeout_ms = c->timeout_ms;
 	wait->loop = session_coordinator(wait->session)->loop;
 	wait->transaction = session_find_restored(wait->session, decision->gid);
-	/* The transaction is still undecided if decide() has left it to the last agent. */
+	/* The transaction is still undecided if decide() has deferred the decision. */
 	if (wait->transaction != NULL && transaction_outcome(wait->transaction) == TRANSACTION_OPEN)
 		query_last_agent(decision);
 	if (wait->transaction != NULL) {
@@ -308,10 +311,10 @@ static enum exit_code finish(struct manual_decision *decision, struct out *out)
 	if (wait->transaction != NULL || known != NULL) {
 		code = report_decision(c, span_str(decision->gid), &reply, decision->is_commit,
 				       out);
-	} else if (decision->is_left_to_agent) {
+	} else if (decision->is_deferred) {
 		/*
-		 * No decision was written, because the last agent had to be asked first. Another
-		 * process has meanwhile recovered the transaction, with either outcome.
+		 * No decision was written, and another process has meanwhile finished the
+		 * transaction, with either outcome.
 		 */
 		log_error("%s: the transaction has already finished", decision->gid);
 		code = EXIT_NO_INPUT;
@@ -392,6 +395,8 @@ static bool can_commit(struct manual_decision *decision)
 		const struct txn_entry *t =
 			txn_table_find_gid(decision_log_table(log->log), span_str(decision->gid));
 
+		if (t != NULL && decision_log_is_in_doubt(log->log, t))
+			break; /* a branch that is missing may have committed */
 		if (t == NULL || t->last == TXN_RECORD_ABORT)
 			continue; /* another log may have a later attempt */
 		if (t->last == TXN_RECORD_BEGIN && t->description.store.len > 0) {

@@ -274,6 +274,26 @@ static void test_txn__recovery_resumes_from_the_last_record(void **state)
 	assert_string_equal(wants(&t), "abort 1:rollback 0:rollback");
 }
 
+static void test_txn__a_decision_that_replaces_a_presumed_abort_is_durable_first(void **state)
+{
+	const unsigned capabilities[] = { DATABASE, DATABASE };
+	struct txn t;
+
+	(void)state;
+	txn_init(&t, capabilities, 2, false);
+	txn_restore(&t, TXN_RECORD_ABORT, TXN_NO_BRANCH);
+	txn_resolve_presumed(&t, true);
+	assert_string_equal(wants(&t), "commit!");
+	recorded(&t, TXN_RECORD_COMMIT, 0);
+	assert_string_equal(wants(&t), "0:commit 1:commit");
+	txn_init(&t, capabilities, 2, false);
+	txn_restore(&t, TXN_RECORD_BEGIN, TXN_NO_BRANCH);
+	txn_resolve_presumed(&t, false);
+	assert_string_equal(wants(&t), "abort!");
+	recorded(&t, TXN_RECORD_ABORT, 0);
+	assert_string_equal(wants(&t), "1:rollback 0:rollback");
+}
+
 static void test_txn__only_a_conflicting_heuristic_outcome_is_retained(void **state)
 {
 	const unsigned capabilities[] = { DATABASE, DATABASE };

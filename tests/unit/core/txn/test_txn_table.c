@@ -195,3 +195,19 @@ static void test_txn_table__only_a_certain_and_complete_abort_releases_its_name(
 		txn_table_release(&j);
 	}
 }
+
+static void test_txn_table__only_an_operator_can_commit_after_an_abort(void **state)
+{
+	struct txn_table j;
+
+	(void)state;
+	txn_table_init(&j);
+	begin(&j, TXN_RECORD_ABORT, 1, "t");
+	begin(&j, TXN_RECORD_COMMIT, 1, "t");
+	assert_true(txn_entry_is_presumed_aborted(txn_table_find(&j, 1)));
+	apply(&j, TXN_LOG_RESOLVED, 1, span_str("reason"));
+	begin(&j, TXN_RECORD_COMMIT, 1, "t");
+	assert_int_equal(txn_table_find(&j, 1)->last, TXN_RECORD_COMMIT);
+	assert_false(txn_entry_is_presumed_aborted(txn_table_find(&j, 1)));
+	txn_table_release(&j);
+}
