@@ -27,6 +27,7 @@ struct sweep_list {
 	struct orphan_sweep *owner;
 	struct pooled_participant *participant;
 	struct tree seen; /* IDs of the branches that the participant has listed */
+	bool is_complete; /* the listing has succeeded */
 	size_t committed, rolled_back, failed;
 	size_t undecided; /* branches whose decision is unknown */
 	struct err why; /* reason for the first failure */
@@ -45,6 +46,7 @@ struct orphan_sweep {
 	struct tree unfinished; /* IDs of those that were unfinished at the start */
 	uint64_t last_number; /* transactions with a higher number began after the start */
 	size_t list_count;
+	size_t listing_count; /* lists in progress */
 	size_t pending; /* lists and calls in progress */
 	size_t failures; /* participants that could not be asked */
 	struct tree lost; /* numbers of the transactions that have lost a branch */
@@ -198,8 +200,47 @@ static void fail_list(struct orphan_sweep *s, const char *shown, const char *why
 			 HINT_WORD(s->coordinator.log_dir), HINT_OPERAND(shown));
 }
 
+static void finish_orphan(struct sweep_branch *orphan)
+{
+	struct orphan_sweep *sweep = orphan->list->owner;
+
+	/* Pass attempt 2, so that a branch that is no longer prepared counts as done. */
+	orphan->call =
+		(struct participant_call){ .verb = orphan->is_commit ? TXN_COMMIT : TXN_ROLLBACK,
+					   .id = orphan->id,
+					   .gid = orphan->gid,
+					   .name = orphan->name,
+					   .server = "",
+					   .evidence = "",
+					   .deadline_ms = loop_now_ms(sweep->coordinator.loop) +
+							  sweep->options.timeout_ms,
+					   .attempt = 2,
+					   .on_answer = on_answer,
+					   .arg = orphan };
+	sweep->pending++;
+	pooled_participant_call(orphan->list->participant, &orphan->call);
+}
+
 /*
- * Handle the end of a participant's list: commit or roll back its orphans, and audit it if it has
+ * Count the end of a listing. Roll back orphans only after the last one, because any participant
+ * may show that the log is an old copy.
+ */
+static void end_listing(struct orphan_sweep *s)
+{
+	if (--s->listing_count > 0)
+		return;
+	for (struct sweep_branch *orphan = s->branches; orphan != NULL; orphan = orphan->next) {
+		if (orphan->is_commit || !orphan->list->is_complete)
+			continue;
+		if (decision_log_is_stale(s->coordinator.log))
+			orphan->list->undecided++;
+		else
+			finish_orphan(orphan);
+	}
+}
+
+/*
+ * Handle the end of a participant's list: commit its committed orphans, and audit it if it has
  * failed over. The orphans are resolved only now, so that the list does not change while it is
  * read.
  */
@@ -218,31 +259,15 @@ static void on_listed(void *arg, enum txn_answer answer, const char *why)
 		answer = TXN_UNKNOWN;
 		why = PARTICIPANT_STANDBY_REASON;
 	}
-	for (struct sweep_branch *orphan = sweep->branches; orphan != NULL && answer == TXN_DONE;
-	     orphan = orphan->next) {
-		if (orphan->list != list)
-			continue; /* it is at another participant */
-		/* Pass attempt 2, so that a branch that is no longer prepared counts as done. */
-		orphan->call = (struct participant_call){
-			.verb = orphan->is_commit ? TXN_COMMIT : TXN_ROLLBACK,
-			.id = orphan->id,
-			.gid = orphan->gid,
-			.name = orphan->name,
-			.server = "",
-			.evidence = "",
-			.deadline_ms =
-				loop_now_ms(sweep->coordinator.loop) + sweep->options.timeout_ms,
-			.attempt = 2,
-			.on_answer = on_answer,
-			.arg = orphan
-		};
-		sweep->pending++;
-		pooled_participant_call(list->participant, &orphan->call);
-	}
+	list->is_complete = answer == TXN_DONE;
+	for (struct sweep_branch *orphan = sweep->branches; orphan != NULL; orphan = orphan->next)
+		if (orphan->list == list && list->is_complete && orphan->is_commit)
+			finish_orphan(orphan);
 	if (answer == TXN_DONE)
 		start_audit(list);
 	else
 		fail_list(sweep, pooled_participant_redacted(list->participant), why);
+	end_listing(sweep);
 	end_operation(sweep);
 }
 
@@ -255,6 +280,7 @@ static void list_all(struct orphan_sweep *s)
 	uint64_t deadline_ms = loop_now_ms(s->coordinator.loop) + s->options.timeout_ms;
 
 	s->lists = mem_zalloc(addresses->count, sizeof(s->lists[0]));
+	s->listing_count = 1; /* one extra, so that a synchronous answer does not end the count */
 	for (struct tree_node *n = tree_first(addresses); n != NULL; n = tree_next(n)) {
 		struct sweep_list *list = &s->lists[s->list_count];
 		struct span key = tree_key(n);
@@ -273,12 +299,14 @@ static void list_all(struct orphan_sweep *s)
 			buf_release(&shown);
 		} else {
 			s->pending++;
+			s->listing_count++;
 			s->list_count++;
 			pooled_participant_list(list->participant, deadline_ms, on_branch,
 						on_listed, list);
 		}
 		mem_free(address);
 	}
+	end_listing(s);
 }
 
 struct orphan_sweep *orphan_sweep_start(const struct coordinator *c,

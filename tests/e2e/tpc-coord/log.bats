@@ -458,6 +458,15 @@ restore_with_x_undecided()
 	ls state/tpc.*.x
 }
 
+@test "tpc-coord: no orphan is rolled back before a slow participant shows that the log is old" {
+	restore_with_x_undecided plan
+	tpc-coord forget --unfinished --log log x # its branches become orphans
+	# The listing waits a moment for a wrong rollback.
+	sed -i '1a timeout 0.5 sh -c "while ls state/tpc.*; do :; done" >/dev/null' other
+	run -65 tpc-coord recover --log log
+	ls state/tpc.*.0.x state/tpc.*.1.x
+}
+
 is_x_in_doubt()
 {
 	tpc-coord outcome --log log x 2>&1 | grep 'its log is an old copy'
