@@ -93,26 +93,46 @@ static void on_listed(void *arg, enum txn_answer answer, const char *why)
 		transaction_note_listed(s->restored[i]);
 }
 
-/* List all participants of the log, and then let the restored transactions presume their aborts. */
+/* Start listing a participant of the log, unless its address is in `listed`, and add it there. */
+static void list_once(struct session *s, struct tree *listed, struct span address)
+{
+	/* Leave half of the time to a transaction that waits for the rollback. */
+	uint64_t deadline_ms = loop_now_ms(s->coordinator.loop) +
+			       num_min(s->options.timeout_ms / 2, TRANSACTION_LISTING_MS);
+	struct pooled_participant *participant;
+	struct err err; /* the rollback or the sweep reports a failure */
+	char *text;
+
+	if (tree_find(listed, address) != NULL ||
+	    txn_table_capabilities(decision_log_table(s->coordinator.log), address) == 0)
+		return;
+	(void)tree_add(listed, address);
+	text = mem_copy(address.data, address.len);
+	participant = participant_pool_open(s->coordinator.participants, text, &err);
+	mem_free(text);
+	if (participant == NULL)
+		return;
+	s->listing_count++;
+	pooled_participant_verify(participant, NULL, deadline_ms, on_listed, s);
+}
+
+/*
+ * List all participants of the log, and then let the restored transactions presume their aborts.
+ * Start with those that need a rollback, because the others may use up a server's connections.
+ */
 static void list_participants(struct session *s)
 {
-	const struct tree *addresses = &decision_log_table(s->coordinator.log)->participants;
-	uint64_t deadline_ms = loop_now_ms(s->coordinator.loop) +
-			       num_min(s->options.timeout_ms, TRANSACTION_LISTING_MS);
+	const struct txn_table *table = decision_log_table(s->coordinator.log);
+	struct tree listed = TREE_INIT;
 
 	s->listing_count = 1; /* one extra, so that a synchronous answer does not end the count */
-	for (struct tree_node *n = tree_first(addresses); n != NULL; n = tree_next(n)) {
-		char *address = mem_copy(tree_key(n).data, tree_key(n).len);
-		struct err err; /* the rollback or the sweep reports a failure */
-		struct pooled_participant *participant =
-			participant_pool_open(s->coordinator.participants, address, &err);
-
-		mem_free(address);
-		if (participant == NULL)
-			continue;
-		s->listing_count++;
-		pooled_participant_verify(participant, NULL, deadline_ms, on_listed, s);
-	}
+	for (struct txn_entry *t = txn_table_first(table); t != NULL; t = txn_table_next(t))
+		if (txn_entry_is_presumed_aborted(t))
+			for (uint32_t i = 0; i < t->description.count; i++)
+				list_once(s, &listed, t->description.parts[i].address);
+	for (struct tree_node *n = tree_first(&table->participants); n != NULL; n = tree_next(n))
+		list_once(s, &listed, tree_key(n));
+	tree_release(&listed);
 	on_listed(s, TXN_DONE, "");
 }
 
@@ -373,6 +393,11 @@ bool session_is_busy(struct session *s)
 		s->busy_index = (s->busy_index + 1) % s->restored_count;
 	}
 	return false;
+}
+
+bool session_is_listing(const struct session *s)
+{
+	return s->listing_count > 0;
 }
 
 size_t session_unfinished_count(const struct session *s)

@@ -97,6 +97,9 @@ bool session_has_failed_to_restore(const struct session *s, const struct txn_ent
 /* Return whether a restored transaction has a call or a write in progress. */
 bool session_is_busy(struct session *s);
 
+/* Return whether presumed aborts still wait for the listings of the log's participants. */
+bool session_is_listing(const struct session *s);
+
 /* Return the number of earlier transactions that have not ended, or could not be restored. */
 size_t session_unfinished_count(const struct session *s);
 

@@ -57,7 +57,7 @@ void wait_notify(struct wait_context *w)
 	/* The transaction can get no further. Busy restored transactions get a grace period. */
 	if (!session_is_busy(w->session))
 		loop_stop(w->loop);
-	else if (!w->is_finishing)
+	else if (!w->is_finishing && !session_is_listing(w->session))
 		start_grace_period(w);
 }
 

@@ -36,7 +36,7 @@ void wait_catch_signals(struct wait_context *w);
  * until timeout_ms has passed. The result is not printed. Unfinished work is left to recovery.
  *
  * The first of these events replaces the timeout with a grace period of 2 seconds:
- * - the transaction ends while restored transactions are busy;
+ * - the transaction has ended, and restored transactions are busy, but no longer await listings;
  * - the timeout expires while the transaction is undecided, or its rollbacks are unfinished;
  * - a termination signal arrives.
  *

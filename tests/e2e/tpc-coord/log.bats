@@ -467,6 +467,32 @@ restore_with_x_undecided()
 	ls state/tpc.*.0.x state/tpc.*.1.x
 }
 
+# Leave x undecided in a log that also knows the unrelated participant "bystander".
+crash_beside_bystander()
+{
+	cp hook bystander
+	sed s/hook/bystander/ plan | tpc-coord run --log log -
+	HOOK_LAST=prepare:two run -137 tpc-coord run --log log --id x plan
+}
+
+# bats test_tags=slow,ci
+@test "tpc-coord: run rolls back a crashed transaction although an unrelated participant hangs" {
+	crash_beside_bystander
+	printf '%s\n' '#!/bin/sh' 'exec tail -f /dev/null' >bystander
+	run_tool tpc-coord run --log log plan
+	assert_status 0
+	assert_stderr_has 'x: recovered from an earlier process: aborted'
+}
+
+# The others may use up the connections of a server that they share.
+@test "tpc-coord: recovery contacts the participants of a crashed transaction before the others" {
+	needs_strace
+	crash_beside_bystander
+	strace -f -o trace -e trace=execve tpc-coord run --log log plan
+	run grep -m 1 '"list"' trace
+	assert_output_has /hook
+}
+
 is_x_in_doubt()
 {
 	tpc-coord outcome --log log x 2>&1 | grep 'its log is an old copy'
