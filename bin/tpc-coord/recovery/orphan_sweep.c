@@ -149,7 +149,7 @@ static bool is_excluded(const struct orphan_sweep *s, const struct branch_id *br
 
 /*
  * Examine a prepared branch that a participant lists. If it is an orphan whose outcome the log can
- * tell, queue it for on_listed.
+ * tell, queue it until it is resolved.
  */
 static void on_branch(void *arg, const char *id, const struct branch_id *branch)
 {

@@ -33,7 +33,7 @@ struct orphan_sweep_options {
  * Start a sweep of all participants in the log. Transactions may begin and end during the sweep if
  * they are named, so that the log retains them. options->excluded must outlive the sweep.
  *
- * A full sweep that ends with no failures and no undecided branches also clears the log's stale
+ * A full sweep that ends with no failures and nothing undecided also clears the log's stale
  * flag and discards its damaged transactions.
  */
 struct orphan_sweep *orphan_sweep_start(const struct coordinator *c,

@@ -149,3 +149,20 @@ assert_x_is_left_in_doubt()
 	has x x
 	tpc-coord outcome --log log x
 }
+
+@test "old log: the manual's steps keep a commit if nothing shows that the log is a copy" {
+	local branch
+
+	copy_during_x
+	open_two
+	rm -r log
+	mkdir -m 700 log
+	run_tool tpc-coord orphans --log log --list "$pg_address dbname=two"
+	branch=$(pg 'select gid from pg_prepared_xacts')
+	assert_output_has "$branch"
+	tpc-coord resolve --log log "$branch" commit --at "$pg_address dbname=two" --reason test
+	rm -r log
+	mv old log
+	tpc-coord recover --log log
+	has x x
+}

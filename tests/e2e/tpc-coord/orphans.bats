@@ -75,7 +75,8 @@ finish_commit()
 	echo >list
 	wait_until 60 test -s listed
 	rm state/down
-	assert_job_status "$client" 0
+	wait "$client" || assert_equal $? 75 # serve replies after two seconds at the latest
+	wait_until 60 assert_no_output tpc-coord list --log log
 	echo >end
 	await_sweeps
 	assert_equal "$(grep -c '^commit .*\.x$' calls)" 2

@@ -371,7 +371,7 @@ static bool check_all_prepared(const struct inspection *inspection, const struct
 			continue;
 		log_error_hint(
 			LOG_TEXT("cannot commit %s: %.*s %s", gid, (int)name.len, name.data, why),
-			"abort the transaction instead");
+			"abort it, unless the log is an old copy; " DECISION_LOG_DAMAGE_HINT);
 		are_all_prepared = false;
 	}
 	return are_all_prepared;
