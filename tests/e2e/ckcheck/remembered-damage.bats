@@ -1121,3 +1121,12 @@ is_after()
 	run -1 ckcheck update -q BOTH p
 	assert_equal "$(grep ^SHA256 BOTH)" "$failed"
 }
+
+@test "ckcheck update: a failed file's line is not called lost because another line is new" {
+	tamper p/6
+	run -1 ckcheck scrub -q S
+	echo new >p/new
+	sha256sum p/new >>S
+	run -1 ckcheck update S p
+	[[ $output != *'taken back'* ]] || fail "$output"
+}

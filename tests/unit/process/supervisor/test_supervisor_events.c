@@ -25,6 +25,8 @@ static struct {
 	_Atomic uint64_t now_ms;
 	_Atomic int guard_timeout_ms, parent_timeout_ms; /* of their latest waits */
 	_Atomic unsigned parent_waits;
+	_Atomic bool is_parent_held; /* the parent does not return from its wait */
+	_Atomic pid_t lone_guard; /* a guard that has noticed the exit of its owner */
 } *shared;
 static bool guard_hangs; /* a new guard inherits this */
 
@@ -32,17 +34,23 @@ int poll(struct pollfd *fds, nfds_t count, int timeout_ms)
 {
 	const struct timespec timeout = { timeout_ms / 1000, timeout_ms % 1000 * 1000000L };
 	char name[16] = "";
+	int ready;
 
 	(void)prctl(PR_GET_NAME, name);
 	if (strcmp(name, DESCENDANTS_GUARD_NAME) == 0 && guard_hangs)
 		pause();
 	if (strcmp(name, DESCENDANTS_GUARD_NAME) == 0 && count > 1)
 		shared->guard_timeout_ms = timeout_ms;
+	if (strcmp(name, DESCENDANTS_GUARD_NAME) == 0 && fds[0].fd < 0)
+		shared->lone_guard = getpid();
 	if (strcmp(name, SUPERVISOR_PARENT_NAME) == 0) {
 		shared->parent_timeout_ms = timeout_ms;
 		shared->parent_waits++;
 	}
-	return ppoll(fds, count, timeout_ms < 0 ? NULL : &timeout, NULL);
+	ready = ppoll(fds, count, timeout_ms < 0 ? NULL : &timeout, NULL);
+	while (strcmp(name, SUPERVISOR_PARENT_NAME) == 0 && shared->is_parent_held)
+		(void)sched_yield();
+	return ready;
 }
 
 int clock_gettime(clockid_t clock, struct timespec *out)
@@ -289,4 +297,68 @@ static void test_supervisor_events__a_late_extension_spares_no_leftover(void **s
 	shared->now_ms = KILL_MS;
 	(void)kill(j.parent, SIGCHLD);
 	assert_false(finish(&j));
+}
+
+/* Start a job whose owner is another process. That owner holds the parent up, and then exits. */
+static struct job start_without_owner(void)
+{
+	struct job j;
+	int ends[2];
+	pid_t owner;
+
+	shared->parent_timeout_ms = shared->lone_guard = 0;
+	assert_int_equal(prctl(PR_SET_CHILD_SUBREAPER, 1UL), 0);
+	assert_int_equal(pipe2(ends, O_CLOEXEC), 0);
+	owner = fork();
+	if (owner == 0) {
+		j = start("trap 'exit 0' USR1", SUPERVISOR_LEAVE);
+		while (shared->parent_timeout_ms != TERM_MS - START_MS)
+			(void)sched_yield();
+		shared->is_parent_held = true;
+		supervisor_extend(j.supervisor, 2 * TERM_MS, 2 * KILL_MS);
+		_exit(write(ends[1], &j, sizeof(j)) < 0);
+	}
+	close(ends[1]);
+	assert_int_equal(read(ends[0], &j, sizeof(j)), sizeof(j));
+	close(ends[0]);
+	assert_int_equal(waitpid(owner, NULL, 0), owner);
+	while (shared->lone_guard == 0)
+		(void)sched_yield();
+	return j;
+}
+
+/* Like finish, for a job without an owner. */
+static bool finish_without_owner(const struct job *j)
+{
+	bool was_left;
+
+	assert_int_equal(waitpid(shared->lone_guard, NULL, 0), shared->lone_guard);
+	shared->is_parent_held = false;
+	was_left = kill(j->background, SIGKILL) == 0;
+	while (wait(NULL) > 0)
+		; /* this process may have adopted it */
+	return was_left;
+}
+
+static void test_supervisor_events__the_guard_acts_if_owner_and_parent_fail(void **state)
+{
+	const struct job j = start_without_owner();
+
+	(void)state;
+	shared->now_ms = KILL_MS + SUPERVISOR_LATE_MS; /* only the grace period has ended */
+	(void)kill(shared->lone_guard, SIGCHLD);
+	assert_false(finish_without_owner(&j));
+}
+
+/* The owner's death may have caused the exit, because it closes the command's pipes. */
+static void test_supervisor_events__a_command_that_exits_with_its_owner_leaves_nothing(void **state)
+{
+	const struct job j = start_without_owner();
+
+	(void)state;
+	assert_int_equal(kill(j.command, SIGUSR1), 0);
+	while (descendants_start_time(j.command) != 0)
+		(void)sched_yield();
+	shared->is_parent_held = false;
+	assert_false(finish_without_owner(&j));
 }

@@ -101,8 +101,8 @@ static void tell(struct paxos *r, struct paxos_message m, uint32_t size, struct 
 	paxos_ops.step(r, &event, out);
 }
 
-/* Create member 1 of three, connected to member 2. */
-static struct paxos *new_member(struct core_out *out)
+/* Create member 1 of three, connected to member 2. `stored` is its only record, or NULL. */
+static struct paxos *start_member(const struct core_record *stored, struct core_out *out)
 {
 	struct core_config config = {
 		.cluster = 1,
@@ -119,12 +119,20 @@ static struct paxos *new_member(struct core_out *out)
 	struct paxos *r = mem_zalloc(1, paxos_ops.size(&config));
 
 	paxos_ops.init(r, &config);
+	if (stored != NULL)
+		paxos_ops.step(r, &(struct core_event){ .type = CORE_REPLAY, .record = stored },
+			       out);
 	paxos_ops.step(r, &(struct core_event){ .type = CORE_START }, out);
 	paxos_ops.step(
 		r,
 		&(struct core_event){ .type = CORE_LINK, .peer = 2, .session = 1, .is_up = true },
 		out);
 	return r;
+}
+
+static struct paxos *new_member(struct core_out *out)
+{
+	return start_member(NULL, out);
 }
 
 static void test_paxos__an_accept_is_not_acknowledged_after_a_higher_promise(void **state)
@@ -447,6 +455,29 @@ static void test_paxos__a_candidate_counts_only_complete_answers_to_its_ballot(v
 	promise.is_last = true;
 	tell(r, promise, 0, out);
 	assert_int_equal(r->role, PAXOS_LEADER);
+	mem_free(out);
+	mem_free(r);
+}
+
+/* The member has accepted slot 2, but not slot 1. */
+static void test_paxos__a_member_campaigns_despite_a_gap_but_not_with_a_lost_value(void **state)
+{
+	static const struct core_blob value = { (const uint8_t *)"x", 1 };
+	struct core_out *out = mem_zalloc(1, sizeof(*out));
+	struct core_record stored = {
+		.type = CORE_RECORD_ENTRY,
+		.entry = { .index = 2, .epoch = PAXOS_TAGS + paxos_tag(2), .kind = CORE_DATA }
+	};
+	struct paxos *r = start_member(&stored, out);
+
+	(void)state;
+	paxos_campaign(r, /* is_forced */ true);
+	assert_int_equal(r->role, PAXOS_FOLLOWER);
+	mem_free(r);
+	stored.entry.blob = &value;
+	r = start_member(&stored, out);
+	paxos_campaign(r, /* is_forced */ true);
+	assert_int_equal(r->role, PAXOS_PREPARING);
 	mem_free(out);
 	mem_free(r);
 }
