@@ -152,6 +152,13 @@ failing()
 	[ ! -e saved ]
 }
 
+@test "paxosctl: without a user, a demand for a login is reported, and no login is tried" {
+	respond '400 {"code":3,"message":"etcdserver: user name is empty"}'
+	HOLDFAST_USER='' run -77 paxosctl put --store-timeout 1m color red
+	assert_output_has HOLDFAST_USER
+	run -1 grep /v3/auth/authenticate requests
+}
+
 @test "paxosctl restore: the directory of a running member is refused" {
 	start --data d
 	run -75 paxosctl restore d restored
