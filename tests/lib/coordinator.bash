@@ -19,6 +19,22 @@ stop_serve()
 	wait "$server"
 }
 
+needs_stable_inodes()
+{
+	case $(stat -f -c %T .) in
+	ext2/ext3 | xfs | btrfs | zfs | f2fs | tmpfs) ;;
+	*) skip 'needs a file system with stable inode numbers' ;;
+	esac
+}
+
+# restore_snapshot COPY: give "log" the contents of COPY. As after a rollback to a snapshot, the
+# directories of the logs keep their inodes, so tpc-coord takes them for the originals.
+restore_snapshot()
+{
+	find log -mindepth 2 -delete
+	cp -a "$1/." log
+}
+
 # after_prepare COMMAND NAME ADDRESS WORK...: print a plan entry for a participant, and for
 # a hook whose vote is the status of COMMAND. They form a list, so with --jobs 1 the command runs
 # after the participant has prepared and before the decision.

@@ -24,21 +24,26 @@
  * that are still needed to its end. The archive's "horizon" is the time up to which expired
  * decisions may have been dropped.
  *
- * A log has a "gap" while it is an old copy, and when it drops a damaged archive file. It never
- * rolls back an orphan that began before its latest gap ended, whatever that orphan's retention.
+ * A log has a "gap" while it is stale, when it first finds itself in a copy of its directory, and
+ * when it drops a damaged archive file. It never rolls back an orphan that began before its latest
+ * gap ended, whatever that orphan's retention.
  */
 #include "bin/tpc-coord/log/decision_log.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/path.h"
 #include "codec/wire.h"
 #include "os/clock.h"
+#include "os/fd.h"
 #include "os/fs/file.h"
 #include "storage/data_directory.h"
 #include "storage/wal.h"
+#include "bin/tpc-coord/participant/identity.h"
 
 #include "base/banned.h"
 
@@ -57,7 +62,7 @@ struct kept_record {
 };
 
 enum {
-	STATE_BYTES = 57,
+	STATE_BYTES = 57 + IDENTITY_BYTES,
 	PEEK_ATTEMPTS = 100,
 	RECORD_BYTES = 128, /* overhead of a record, excluding its body */
 	SEGMENT_BYTES = 1 << 20, /* small, because every call replays whole segments */
@@ -77,7 +82,8 @@ struct decision_log {
 	uint64_t deletable_below; /* lower archive files expired before the last compaction */
 	uint64_t damaged_epoch; /* latest epoch in which a transaction was discarded as damaged */
 	uint64_t epoch; /* latest epoch that had a transaction */
-	bool is_stale; /* a participant has shown that the log lacks transactions */
+	bool is_stale; /* see decision_log_set_stale */
+	char identity[IDENTITY_BYTES]; /* of the directory; empty if it is unknown */
 	bool has_new_epoch; /* the epoch record is not covered by a sync yet */
 	uint64_t index; /* index of the last entry */
 	uint64_t base; /* entries up to this index were copied or are obsolete */
@@ -184,6 +190,7 @@ static void replay_state(struct decision_log *l, struct span body)
 {
 	struct wire w = wire_reader(body);
 	uint64_t base = wire_u64(&w), damaged_epoch;
+	struct span identity;
 
 	if (base > l->base)
 		l->bytes_since_compaction = 0; /* this record ends a compaction */
@@ -206,6 +213,8 @@ static void replay_state(struct decision_log *l, struct span body)
 	/* 1.0.0-rc.12 lacks that field. At a gap, it set the horizon TXN_RETAIN_MS ahead. */
 	if (wire_error(&w) < 0 && l->archive.horizon_s > TXN_RETAIN_MS / 1000)
 		archive_note_gap(&l->archive, l->archive.horizon_s - TXN_RETAIN_MS / 1000);
+	identity = wire_raw(&w, IDENTITY_BYTES); /* empty in a shorter record */
+	(void)snprintf(l->identity, sizeof(l->identity), "%.*s", (int)identity.len, identity.data);
 	l->bytes_since_compaction += RECORD_BYTES;
 }
 
@@ -382,6 +391,7 @@ static void write_state(struct decision_log *l)
 	wire_put_u64(&w, l->archive.horizon_s);
 	wire_put_u64(&w, l->damaged_epoch);
 	wire_put_u64(&w, l->archive.complete_from_s);
+	wire_put_raw(&w, span_of(l->identity, sizeof(l->identity)));
 	if (l->error == 0)
 		l->error = wal_append(l->wal, &state, 1);
 	/* The total size of the segments changes when the WAL starts a new file. */
@@ -470,6 +480,25 @@ void decision_log_sync(struct decision_log *l, decision_log_fn *on_durable, void
 }
 
 /*
+ * Check whether a replayed log is still in the directory in which it was written. A copy cannot
+ * tell what the original has decided since, so it presumes no abort for any earlier transaction.
+ */
+static int check_for_copy(struct decision_log *l, const char *dir, struct err *err)
+{
+	int fd = fd_open(dir, O_PATH | O_DIRECTORY, 0);
+
+	if (fd < 0)
+		return err_wrap(err, err_set_errno(err, fd), "cannot open %s", dir);
+	if (!identity_matches(fd, span_str(l->identity))) {
+		archive_note_gap(&l->archive, clock_wall_ms() / 1000);
+		l->is_stale |= txn_table_has_presumed_abort(&l->table);
+	}
+	identity_format(fd, l->identity);
+	fd_release(fd);
+	return 0;
+}
+
+/*
  * Open and replay the WAL in dir/log, and record its damage in l->health. A log that may have lost
  * decisions (the WAL calls it "forgetful") can be read, but a writer gets -EBADMSG.
  */
@@ -510,7 +539,7 @@ static int open_wal(struct decision_log *l, const char *dir, bool is_read_only, 
 	/* The WAL was just created. From now on, its absence means that it was lost. */
 	if (r == 0 && !l->directory.has_log && !is_read_only)
 		r = data_directory_mark_log_created(&l->directory, dir, err);
-	return r;
+	return r < 0 ? r : check_for_copy(l, dir, err);
 }
 
 static struct decision_log *new_log(struct loop *loop, const char *dir)

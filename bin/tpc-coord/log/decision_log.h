@@ -100,7 +100,7 @@ uint64_t decision_log_coordinator(const struct decision_log *l);
 
 /*
  * Set or get the stale flag, which means that a participant has listed a branch that is newer than
- * the log. A change is written to the log without a sync.
+ * the log, or that the log was copied with a presumed abort. A change is written without a sync.
  */
 void decision_log_set_stale(struct decision_log *l, bool is_stale);
 bool decision_log_is_stale(const struct decision_log *l);

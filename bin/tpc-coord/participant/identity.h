@@ -1,7 +1,7 @@
 /*
  * Distinguishes a database file or a directory from a copy of it. A participant records the
  * identity in the evidence of a branch, so that recovery does not finish the branch in a copy that
- * has since taken the original's path.
+ * has since taken the original's path. A decision log records that of its own directory.
  *
  * An identity survives a rename, a remount and a reboot. A snapshot of a file system, or an image
  * of its disk, has the same identities as the original.

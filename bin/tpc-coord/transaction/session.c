@@ -136,14 +136,6 @@ static void list_participants(struct session *s)
 	on_listed(s, TXN_DONE, "");
 }
 
-static bool has_presumed_abort(const struct txn_table *table)
-{
-	for (struct txn_entry *t = txn_table_first(table); t != NULL; t = txn_table_next(t))
-		if (txn_entry_is_presumed_aborted(t))
-			return true;
-	return false;
-}
-
 /* Choose the log for a name: the log in which it is unfinished, or else LOG_DIRECTORY_ANY. */
 static int find_log(struct session *s, const char *gid, unsigned *number_out, struct err *err)
 {
@@ -197,7 +189,7 @@ static void start(struct session *s)
 	s->coordinator.retain_ms = s->options.retain_ms;
 	s->coordinator.stores = decision_stores_new(s->coordinator.loop, s->options.tls);
 	restore_unfinished(s);
-	if (has_presumed_abort(decision_log_table(s->coordinator.log)))
+	if (txn_table_has_presumed_abort(decision_log_table(s->coordinator.log)))
 		list_participants(s);
 }
 

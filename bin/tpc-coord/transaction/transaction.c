@@ -579,7 +579,8 @@ struct transaction *transaction_new(const struct coordinator *c, const struct tx
 	struct transaction *t;
 
 	if (decision_log_is_stale(c->log)) {
-		err_set_hinted(err, 0, "the log is an old copy", DECISION_LOG_DAMAGE_HINT);
+		err_set_hinted(err, 0, "the log is a copy that may lack commits",
+			       DECISION_LOG_DAMAGE_HINT);
 		return NULL;
 	}
 	for (uint32_t i = 0; i < plan->count; i++) {

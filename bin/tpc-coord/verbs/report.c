@@ -314,9 +314,8 @@ enum exit_code report_transaction(const struct transaction *t, bool is_json, str
 
 void report_old_copy(const char *gid)
 {
-	log_error_hint(
-		LOG_TEXT("%s: the transaction may have committed: its log is an old copy", gid),
-		DECISION_LOG_DAMAGE_HINT);
+	log_error_hint(LOG_TEXT("%s: the transaction may have committed: its log is a copy", gid),
+		       DECISION_LOG_DAMAGE_HINT);
 }
 
 enum exit_code report_recovered(const struct transaction *t, bool is_json, struct out *out)

@@ -170,7 +170,7 @@ static const char *why_not_ready(void *arg)
 	if (decision_log_error(s->coordinator->log) < 0)
 		return "cannot write the log";
 	if (is_log_stale(s))
-		return "the log was lost or replaced by an old copy";
+		return "the log was lost or replaced by a copy";
 	expired = common_why_expired(c->store, c->tls, &s->expiry);
 	return expired != NULL ? expired : store_health_why_not_ready(s->store_health);
 }

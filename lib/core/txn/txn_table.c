@@ -125,6 +125,14 @@ bool txn_entry_is_presumed_aborted(const struct txn_entry *t)
 	return !t->description.is_dry_run;
 }
 
+bool txn_table_has_presumed_abort(const struct txn_table *table)
+{
+	for (struct txn_entry *t = txn_table_first(table); t != NULL; t = txn_table_next(t))
+		if (txn_entry_is_presumed_aborted(t))
+			return true;
+	return false;
+}
+
 bool txn_entry_has_shared_name(const struct txn_entry *t)
 {
 	return txn_description_has_chosen_name(&t->description) && t->description.store.len > 0;

@@ -4,6 +4,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/coordinator
 
 setup()
 {
@@ -13,10 +14,7 @@ setup()
 	echo old >source
 	export HOOK_DIR=$PWD/state
 	cp "$HOLDFAST_SOURCE/tests/lib/participant.sh" hook
-	case $(stat -f -c %T .) in
-	ext2/ext3 | xfs | btrfs | zfs | f2fs | tmpfs) ;;
-	*) skip 'needs a file system with stable inode numbers' ;;
-	esac
+	needs_stable_inodes
 }
 
 teardown()

@@ -338,34 +338,49 @@ leave_prepared()
 	[[ $stderr == *'the transaction already ran'* ]]
 }
 
+# on_old_log VERB ARGUMENT...: run tpc-coord on the copy "old", disguised as the original log.
+on_old_log()
+{
+	local status=0
+
+	cp -a log current
+	restore_snapshot old
+	tpc-coord "$1" --log log "${@:2}" || status=$?
+	rm -r old
+	cp -a log old
+	restore_snapshot current
+	rm -r current
+	return "$status"
+}
+
 @test "tpc-coord: a stale copy of the log rolls nothing back, however often it is used" {
 	tpc-coord run --log log --id a --keep-for 90d plan
 	cp -a log old
 	tpc-coord run --log log --id b plan
 	HOOK_KILL=commit:one run_tool tpc-coord run --log log --id c plan
 	prepared=$(echo state/tpc.*.0.c)
-	run -2 tpc-coord orphans --log old
+	run -2 on_old_log orphans
 	mv hook away
 	for _ in 1 2 3; do
-		run_tool tpc-coord recover --log old
+		run_tool on_old_log recover
 		assert_status 75
 	done
 	mv away hook
 	for _ in 1 2 3; do
-		run_tool tpc-coord recover --log old
+		run_tool on_old_log recover
 		assert_status 65
 		[ -e "$prepared" ]
-		run_tool tpc-coord run --log old --id c plan
+		run_tool on_old_log run --id c plan
 		assert_status 65
 	done
 	tpc-coord recover --log log
 	# No branch shows any more that the copy is stale. This one is of an epoch that it has.
 	prepared=state/$(cd prepared && echo tpc.*.0.a)-later
 	touch "$prepared"
-	run -65 tpc-coord recover --log old
+	run -65 on_old_log recover
 	rm "$prepared"
-	tpc-coord recover --log old
-	tpc-coord run --log old plan
+	on_old_log recover
+	on_old_log run plan
 }
 
 # assert_copy_keeps_branch NAME: mark the copy "old" as stale, let the real log commit c, and use
@@ -375,18 +390,18 @@ assert_copy_keeps_branch()
 	local branch
 
 	HOOK_KILL=commit:one run -137 tpc-coord run --log log --id c --keep-for 90d plan
-	run -65 tpc-coord recover --log old
+	run -65 on_old_log recover
 	tpc-coord recover --log log
-	tpc-coord recover --log old
+	on_old_log recover
 	for _ in 1 2 3; do
-		tpc-coord run --log old plan
+		on_old_log run plan
 	done
 	branch=$(cd prepared && echo tpc.*.0."$1")
 	mv "state/one.$1" "state/$branch"
-	run_tool tpc-coord recover --log old
+	run_tool on_old_log recover
 	assert_status 65
 	[ -e "state/$branch" ]
-	tpc-coord resolve --log old --reason test --at exec:./hook "$branch" commit
+	on_old_log resolve --reason test --at exec:./hook "$branch" commit
 }
 
 @test "tpc-coord: a log that was stale rolls back no commit that it lacks, whatever its retention" {
@@ -404,7 +419,7 @@ assert_copy_keeps_branch()
 		'exec ./plain "$@"' >hook
 	chmod +x hook
 	tpc-coord run --log log --id a plan # the copy has its beginning, but not its commit
-	tpc-coord recover --log old # nothing shows yet that it is a copy
+	on_old_log recover # nothing shows yet that it is a copy
 	tpc-coord run --log log --id b plan
 	assert_copy_keeps_branch a
 }
@@ -425,8 +440,8 @@ restore_with_x_undecided()
 	tpc-coord recover --log log
 	tpc-coord run --log log other.plan
 	HOOK_KILL=commit:one run -137 tpc-coord run --log log other.plan
-	rm -r log state
-	mv old log
+	restore_snapshot old
+	rm -r state
 	mv saved state
 }
 
@@ -495,7 +510,7 @@ crash_beside_bystander()
 
 is_x_in_doubt()
 {
-	tpc-coord outcome --log log x 2>&1 | grep 'its log is an old copy'
+	tpc-coord outcome --log log x 2>&1 | grep 'its log is a copy'
 }
 
 @test "tpc-coord: the sweep of a waiting run does not forget damaged records" {
@@ -509,10 +524,11 @@ is_x_in_doubt()
 	cp -a log synced
 	run -137 strace -f -o /dev/null -P page -e inject=?renameat,renameat2:signal=KILL \
 		tpc-coord run --log log files.plan
-	run_tool tpc-coord run --log synced -t 10m files.plan
+	restore_snapshot synced
+	run_tool tpc-coord run --log log -t 10m files.plan
 	assert_status 0
 	assert_stderr_has 'rolled back orphaned branches: 1'
-	run tpc-coord list --log synced
+	run tpc-coord list --log log
 	assert_output_has $'\tdamaged\t'
 }
 
@@ -540,11 +556,12 @@ is_x_in_doubt()
 	cp -a log synced
 	HOOK_KILL=commit:one run_tool tpc-coord run --log log --id x plan
 	run -1 is_all_ended
-	tpc-coord serve --log synced 3>&- &
+	restore_snapshot synced
+	tpc-coord serve --log log 3>&- &
 	server=$!
 	wait_until 20 is_all_ended
-	tpc-coord begin --log synced --id y plan
-	tpc-coord commit --log synced y
+	tpc-coord begin --log log --id y plan
+	tpc-coord commit --log log y
 }
 
 # shellcheck disable=SC2016 # the quoted text is a script

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# An old copy of the log is put back. It was made during transaction x, which later committed in
+# A snapshot of the log is put back. It was made during transaction x, which later committed in
 # the database "one", and is still prepared in the database "two".
 # shellcheck disable=SC2154 # set by run and by databases.bash
 # shellcheck disable=SC2016 # the hook contains literal dollar signs
@@ -93,8 +93,7 @@ restore_after_later_crash()
 {
 	tpc-coord run --log log hooks
 	HOOK_KILL=commit:a run -137 tpc-coord run --log log --id later hooks
-	rm -r log
-	mv old log
+	restore_snapshot old
 }
 
 # has ONE [TWO]: assert what the databases have committed. An empty TWO is not checked.
@@ -109,7 +108,7 @@ assert_x_is_left_in_doubt()
 	run_tool tpc-coord recover --log log
 	assert_equal "$(pg 'select database from pg_prepared_xacts')" two
 	assert_status 65
-	assert_stderr_has 'x: the transaction may have committed: its log is an old copy'
+	assert_stderr_has 'x: the transaction may have committed: its log is a copy'
 }
 
 @test "old log: an undecided transaction stays in doubt until an operator commits it" {

@@ -195,8 +195,7 @@ unsynced()
 	cp -a 'the log' saved
 	unsynced 2 120 resolve --reason test "$key" abort
 	assert_stderr_has 'cannot write the log'
-	rm -r 'the log'
-	mv saved 'the log'
+	cp -a saved/. 'the log'
 	unsynced 2 74 forget --unfinished "$key"
 	expect 0 recover
 	unsynced 1 74 forget --participant exec:./hook

@@ -1,0 +1,60 @@
+#!/usr/bin/env bats
+# A copy of the log, such as a restored backup, presumes no abort for an earlier transaction.
+# shellcheck disable=SC2154 # set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/coordinator
+
+setup()
+{
+	setup_directory
+	needs_stable_inodes
+	mkdir state
+	export HOOK_DIR=$PWD/state
+	cp "$HOLDFAST_SOURCE/tests/lib/participant.sh" hook
+	printf '%s\n' 'one exec:./hook' ' hello' 'two exec:./hook' ' world' >plan
+}
+
+@test "copied log: a restored log does not roll back the only transaction that it lacks" {
+	tpc-coord run --log log plan
+	tar -cf backup.tar log
+	HOOK_KILL=commit:two run -137 tpc-coord run --log log --jobs 1 --id x plan
+	rm -r log
+	tar -xf backup.tar
+	for _ in 1 2; do
+		run_tool tpc-coord recover --log log
+		ls state/tpc.*.1.x
+		assert_status 65
+	done
+	tpc-coord resolve --log log --reason test --at exec:./hook "$(basename state/tpc.*)" commit
+	tpc-coord recover --log log
+}
+
+@test "copied log: a copy of the log presumes no abort, although no participant shows its age" {
+	HOOK_LAST=prepare:two run -137 tpc-coord run --log log --jobs 1 --id x plan
+	cp -a log copy
+	run -120 tpc-coord outcome --log copy x
+	assert_output_has 'its log is a copy'
+	for _ in 1 2; do
+		run_tool tpc-coord recover --log copy
+		ls state/tpc.*.0.x state/tpc.*.1.x
+		assert_status 65
+	done
+	tpc-coord resolve --log copy --reason test x abort
+	assert_no_output ls state
+	tpc-coord recover --log copy
+	tpc-coord run --log copy plan
+}
+
+@test "copied log: a renamed log is no copy, and a copy recovers the crashes that it has seen" {
+	HOOK_LAST=prepare:two run -137 tpc-coord run --log log --jobs 1 --id x plan
+	mv log renamed
+	tpc-coord recover --log renamed
+	assert_no_output ls state
+	HOOK_KILL=commit:two run -137 tpc-coord run --log renamed --jobs 1 --id y plan
+	cp -a renamed copy
+	HOOK_LAST=prepare:two run -137 tpc-coord run --log copy --jobs 1 --id z plan
+	tpc-coord recover --log copy
+	assert_equal "$(ls state)" $'one.y\ntwo.y'
+}
