@@ -233,6 +233,20 @@ open_tpc_gap()
 	for_each_sample tpc-gap open_tpc_gap
 }
 
+open_tpc_copy()
+{
+	export HOOK_DIR=$PWD/state
+	soon_after tpc-coord outcome --log log a | grep -w committed
+	run -65 soon_after tpc-coord recover --log log
+	assert_output_has 'b: the transaction may have committed: its log is a copy'
+	soon_after tpc-coord resolve --log log --reason test b abort
+	assert_equal "$(ls state)" one.a
+}
+
+@test "formats: a log of tpc-coord knows that it was copied, and keeps an operator's commit" {
+	for_each_sample tpc-copy open_tpc_copy
+}
+
 open_participants()
 {
 	local record
