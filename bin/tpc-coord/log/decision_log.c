@@ -36,6 +36,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/path.h"
 #include "codec/wire.h"
 #include "os/clock.h"
@@ -480,17 +481,19 @@ void decision_log_sync(struct decision_log *l, decision_log_fn *on_durable, void
 }
 
 /*
- * Check whether a replayed log is still in the directory in which it was written. A copy cannot
- * tell what the original has decided since, so it presumes no abort for any earlier transaction.
+ * Note the identity of a replayed log's directory. If it has changed, this is a copy, which cannot
+ * tell what the original has decided since, and so presumes no abort for an earlier transaction.
  */
-static int check_for_copy(struct decision_log *l, const char *dir, struct err *err)
+static int note_directory(struct decision_log *l, const char *dir, struct err *err)
 {
 	int fd = fd_open(dir, O_PATH | O_DIRECTORY, 0);
 
 	if (fd < 0)
 		return err_wrap(err, err_set_errno(err, fd), "cannot open %s", dir);
 	if (!identity_matches(fd, span_str(l->identity))) {
-		archive_note_gap(&l->archive, clock_wall_ms() / 1000);
+		/* archive_note_gap would also distrust later transactions with a short retention. */
+		l->archive.complete_from_s =
+			num_max(l->archive.complete_from_s, clock_wall_ms() / 1000 + 1);
 		l->is_stale |= txn_table_has_presumed_abort(&l->table);
 	}
 	identity_format(fd, l->identity);
@@ -539,7 +542,7 @@ static int open_wal(struct decision_log *l, const char *dir, bool is_read_only, 
 	/* The WAL was just created. From now on, its absence means that it was lost. */
 	if (r == 0 && !l->directory.has_log && !is_read_only)
 		r = data_directory_mark_log_created(&l->directory, dir, err);
-	return r < 0 ? r : check_for_copy(l, dir, err);
+	return r < 0 ? r : note_directory(l, dir, err);
 }
 
 static struct decision_log *new_log(struct loop *loop, const char *dir)
@@ -725,7 +728,7 @@ void decision_log_leave_epoch(struct decision_log *l, uint64_t epoch)
 static bool may_lack_decision(const struct decision_log *l, const struct branch_id *id)
 {
 	if (l->is_stale || l->health.may_have_lost_decisions)
-		return true; /* the log is an old copy, or has lost records */
+		return true; /* the log is stale, or has lost records */
 	if (id->epoch <= l->damaged_epoch)
 		return true; /* its transaction may have been discarded as damaged */
 	if (id->expires_s <= l->archive.horizon_s || id->expires_s < clock_wall_ms() / 1000)
@@ -786,6 +789,16 @@ enum branch_verdict decision_log_verdict(const struct decision_log *l, const str
 	const bool is_abort = verdict == VERDICT_ABORTED || verdict == VERDICT_PRESUMED_ABORT;
 
 	return is_abort && id->begun_s < l->archive.complete_from_s ? VERDICT_UNKNOWN : verdict;
+}
+
+bool decision_log_is_behind(const struct decision_log *l, const struct branch_id *id)
+{
+	struct branch_origin origin;
+
+	if (id->epoch > decision_log_epoch(l))
+		return true;
+	return id->begun_s < l->archive.complete_from_s &&
+	       find_verdict(l, id, &origin) != VERDICT_UNFINISHED && origin.number == 0;
 }
 
 /*

@@ -99,8 +99,9 @@ uint64_t decision_log_epoch(const struct decision_log *l);
 uint64_t decision_log_coordinator(const struct decision_log *l);
 
 /*
- * Set or get the stale flag, which means that a participant has listed a branch that is newer than
- * the log, or that the log was copied with a presumed abort. A change is written without a sync.
+ * Set or get the stale flag, which means that the log may lack the commit of a prepared branch: see
+ * decision_log_is_behind. A copy with an unfinished transaction that it would abort is stale too.
+ * A change is written to the log without a sync.
  */
 void decision_log_set_stale(struct decision_log *l, bool is_stale);
 bool decision_log_is_stale(const struct decision_log *l);
@@ -125,6 +126,12 @@ struct branch_origin {
 /* Return the verdict on a branch of this log. May read the archive, and blocks while it does. */
 enum branch_verdict decision_log_verdict(const struct decision_log *l, const struct branch_id *id,
 					 struct branch_origin *origin_out);
+
+/*
+ * Return whether a prepared branch of this log shows that the log is stale: the branch has a later
+ * epoch, or the log lacks its transaction, which began before a gap. May read the archive.
+ */
+bool decision_log_is_behind(const struct decision_log *l, const struct branch_id *id);
 
 /*
  * Find the latest transaction with this gid, in the table or, if it was named, in the archive. *out

@@ -113,8 +113,8 @@ static uint64_t inspect_timeout_ms(const struct pass *p)
 }
 
 /*
- * Return whether recovery must open this log: it has an unfinished transaction, needs an audit, has
- * lost records, or has created a branch that is still prepared.
+ * Return whether recovery must open this log: it has an unfinished transaction, needs an audit, is
+ * stale, has lost records, or has created a branch that is still prepared.
  */
 static bool has_work(const struct inspection *inspection, const struct inspected_log *log)
 {
@@ -125,7 +125,7 @@ static bool has_work(const struct inspection *inspection, const struct inspected
 	for (; t != NULL; t = txn_table_next(t))
 		if (!t->is_ended)
 			return true;
-	if (inspection_needs_audit(inspection, log) ||
+	if (inspection_needs_audit(inspection, log) || decision_log_is_stale(log->log) ||
 	    decision_log_check_complete(log->log, NULL) < 0)
 		return true;
 	/* The IDs of its branches share a prefix, and the tree is sorted. */

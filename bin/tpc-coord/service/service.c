@@ -62,7 +62,7 @@ struct request {
 	struct served_transaction *served; /* the transaction that it waits for, or NULL */
 	struct transaction *restored; /* set instead if a dead process began it */
 	bool has_sent_work, has_timed_out;
-	bool awaits_agent; /* an operator's decision is held back while the last agent is asked */
+	bool awaits_agent; /* an operator's decision is held back; see resolve_after_inquiry */
 	bool has_asked_agent; /* an inquiry has begun since this request arrived */
 	bool is_latest_work; /* no later request has sent work to the same participant */
 	struct buf reports; /* a report_queue of rows and warnings for the reply */
@@ -714,7 +714,8 @@ static bool start_resolve(struct request *req, struct transaction *t)
  * Apply an operator's decision that was held back because the last agent, a participant that
  * commits without preparing, may have committed. The wait ends when the agent answers an inquiry, a
  * new inquiry fails, or the request times out. An inquiry from before the request does not count,
- * because the agent may have returned since then.
+ * because the agent may have returned since then. In a stale log, a transaction without an agent
+ * waits here too, but only for the calls and writes in progress.
  *
  * Return false if the request must wait, or was refused and has been freed.
  */

@@ -274,17 +274,17 @@ static void on_id(void *arg, struct span id)
 {
 	struct pooled_participant *p = arg;
 	const struct participant_pool_config *config = &p->owner->config;
-	uint64_t max_epoch = config->log != NULL ? decision_log_epoch(config->log) : UINT64_MAX;
 	char text[BRANCH_ID_BYTES + 1] = "";
 	struct branch_id branch;
 
 	if (!branch_id_read(id, &branch))
 		return;
 	/*
-	 * Another coordinator means that this log has replaced a lost one. A later epoch means that
-	 * this log is an old copy, and only that case is also recorded in the log.
+	 * Another coordinator means that this log has replaced a lost one. Only the other case, an
+	 * old copy, is also recorded in the log.
 	 */
-	if (branch.coordinator != config->coordinator || branch.epoch > max_epoch) {
+	if (branch.coordinator != config->coordinator ||
+	    (config->log != NULL && decision_log_is_behind(config->log, &branch))) {
 		p->owner->log_is_stale = true;
 		if (config->log != NULL && branch.coordinator == config->coordinator)
 			decision_log_set_stale(config->log, true);

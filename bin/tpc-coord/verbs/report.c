@@ -312,9 +312,10 @@ enum exit_code report_transaction(const struct transaction *t, bool is_json, str
 	return code;
 }
 
-void report_old_copy(const char *gid)
+void report_copied_log(const char *gid)
 {
 	log_error_hint(LOG_TEXT("%s: the transaction may have committed: its log is a copy", gid),
+		       "check the participants' data, and decide with tpc-coord resolve; %s",
 		       DECISION_LOG_DAMAGE_HINT);
 }
 
@@ -330,7 +331,7 @@ enum exit_code report_recovered(const struct transaction *t, bool is_json, struc
 	explain(gid, &reply);
 	code = report_status(&reply);
 	if (transaction_may_lack_commit(t)) {
-		report_old_copy(transaction_gid(t));
+		report_copied_log(transaction_gid(t));
 		code = EXIT_MALFORMED;
 	} else if (describe_unfinished(&reply) != NULL && !transaction_is_stopped_by_loss(t)) {
 		/* After a loss, explain() has already given the store's hint. */

@@ -41,8 +41,8 @@ enum exit_code report_logged(const struct txn_entry *t, bool is_json, struct out
 /* Like report_logged, for an undecided transaction whose decision has expired from its store. */
 enum exit_code report_expired(const struct txn_entry *t, bool is_json, struct out *out);
 
-/* Log that an operator must decide a transaction, because its log is an old copy. */
-void report_old_copy(const char *gid);
+/* Log that an operator must decide a transaction, because its log is a copy. */
+void report_copied_log(const char *gid);
 
 /* Return the exit status for the outcome in a reply. */
 enum exit_code report_status(const struct txn_reply *reply);

@@ -444,6 +444,10 @@ static enum exit_code report_result(struct run_context *ctx, struct out *out)
 
 	if (ctx->own_transaction == NULL && ctx->earlier_has_other_plan && !frees_name)
 		return refuse_other_plan(ctx);
+	if (transaction_may_lack_commit(ctx->wait.transaction)) {
+		report_copied_log(gid);
+		return EXIT_UNKNOWN;
+	}
 	reply_collect(ctx->wait.transaction, &reply, &texts);
 	if (reply.outcome == TRANSACTION_OPEN)
 		reply.outcome = (uint8_t)outcome_of(&ctx->wait);
@@ -482,7 +486,7 @@ static enum exit_code await_outcome(struct run_context *ctx, struct out *out)
 		return code;
 	/* A participant has branches that the log does not know. That overrides the result. */
 	ctx->should_repeat = false;
-	log_error_hint("the log was lost or replaced by an old copy", DECISION_LOG_DAMAGE_HINT);
+	log_error_hint("the log was lost or replaced by a copy", DECISION_LOG_DAMAGE_HINT);
 	return EXIT_MALFORMED;
 }
 

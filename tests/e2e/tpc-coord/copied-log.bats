@@ -16,12 +16,29 @@ setup()
 	printf '%s\n' 'one exec:./hook' ' hello' 'two exec:./hook' ' world' >plan
 }
 
-@test "copied log: a restored log does not roll back the only transaction that it lacks" {
+teardown()
+{
+	end_jobs
+}
+
+# Restore a backup that lacks x, which has committed in "one" and is prepared in "two".
+restore_without_x()
+{
 	tpc-coord run --log log plan
 	tar -cf backup.tar log
 	HOOK_KILL=commit:two run -137 tpc-coord run --log log --jobs 1 --id x plan
 	rm -r log
 	tar -xf backup.tar
+}
+
+copy_with_x_undecided()
+{
+	HOOK_LAST=prepare:two run -137 tpc-coord run --log log --jobs 1 --id x plan
+	cp -a log copy
+}
+
+@test "copied log: a restored log does not roll back the only transaction that it lacks" {
+	restore_without_x
 	for _ in 1 2; do
 		run_tool tpc-coord recover --log log
 		ls state/tpc.*.1.x
@@ -31,10 +48,21 @@ setup()
 	tpc-coord recover --log log
 }
 
+@test "copied log: a retry does not run twice a transaction that is still prepared" {
+	restore_without_x
+	rm -f state/one.x
+	run_tool tpc-coord run --log log --id x plan
+	assert_status 65
+	[ ! -e state/one.x ]
+	ls state/tpc.*.1.x
+}
+
 @test "copied log: a copy of the log presumes no abort, although no participant shows its age" {
-	HOOK_LAST=prepare:two run -137 tpc-coord run --log log --jobs 1 --id x plan
-	cp -a log copy
+	copy_with_x_undecided
+	run -1 tpc-coord forget --log copy --unfinished x
 	run -120 tpc-coord outcome --log copy x
+	assert_output_has 'its log is a copy'
+	run -120 tpc-coord run --log copy --id x plan
 	assert_output_has 'its log is a copy'
 	for _ in 1 2; do
 		run_tool tpc-coord recover --log copy
@@ -57,4 +85,35 @@ setup()
 	HOOK_LAST=prepare:two run -137 tpc-coord run --log copy --jobs 1 --id z plan
 	tpc-coord recover --log copy
 	assert_equal "$(ls state)" $'one.y\ntwo.y'
+}
+
+@test "copied log: the recovery service returns a copy to use after the last decision" {
+	copy_with_x_undecided
+	tpc-coord recover --log copy --every 0.05 2>printed 3>&- &
+	wait_until 60 grep 'its log is a copy' printed
+	tpc-coord resolve --log copy --reason test x abort
+	wait_until 60 is_copy_usable
+}
+
+# While the service has locked log 0, run takes another one, which proves nothing.
+is_copy_usable()
+{
+	tpc-coord run --log copy plan && tpc-coord dump --log copy | grep -P '^0\t\d+\tcommit'
+}
+
+@test "copied log: a copy recovers from a later power failure, however short the retention" {
+	tpc-coord run --log first plan
+	cp -a first log
+	tpc-coord recover --log log
+	cp -a log synced
+	wait_until 60 is_later_than "$EPOCHSECONDS"
+	HOOK_LAST=prepare:two run -137 tpc-coord run --log log --jobs 1 --keep-for 1d plan
+	restore_snapshot synced
+	tpc-coord recover --log log
+	run ! ls state/tpc.*
+}
+
+is_later_than()
+{
+	((EPOCHSECONDS > $1))
 }

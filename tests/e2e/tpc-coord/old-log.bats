@@ -154,14 +154,15 @@ assert_x_is_left_in_doubt()
 
 	copy_during_x
 	open_two
-	rm -r log
+	mv log original
 	mkdir -m 700 log
 	run_tool tpc-coord orphans --log log --list "$pg_address dbname=two"
 	branch=$(pg 'select gid from pg_prepared_xacts')
 	assert_output_has "$branch"
 	tpc-coord resolve --log log "$branch" commit --at "$pg_address dbname=two" --reason test
 	rm -r log
-	mv old log
+	mv original log
+	restore_snapshot old
 	tpc-coord recover --log log
 	has x x
 }

@@ -115,7 +115,7 @@ static enum exit_code report_from_log(const struct outcome_config *c, const char
 	if (r < 0 && log_directory_exit_code(r) == EXIT_NO_INPUT)
 		code = name_claim_check_free(NULL, gid);
 	if (r == 0 && decision_log_is_in_doubt(match.log, match.entry)) {
-		report_old_copy(gid);
+		report_copied_log(gid);
 		code = EXIT_UNKNOWN;
 	}
 	if (code == EXIT_YES)

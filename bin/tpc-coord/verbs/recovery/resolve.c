@@ -169,7 +169,7 @@ struct manual_decision {
 	bool is_commit;
 	uint64_t coordinator, number; /* identify the attempt that can_commit has checked */
 	bool is_deferred; /* decide wrote nothing, and transaction_resolve applies the decision */
-	bool is_asking; /* the loop is waiting for the last agent's answer */
+	bool is_asking; /* the loop is waiting for the last agent, or in a stale log for listings */
 	struct wait_context wait;
 };
 
@@ -264,7 +264,10 @@ static void on_change(void *arg, struct transaction *t)
 		loop_stop(d->wait.loop);
 }
 
-/* Query the last agent. The operator's decision applies only if the agent does not answer. */
+/*
+ * Query the last agent. The operator's decision applies only if the agent does not answer. In a
+ * stale log, there may be no agent, and the decision then only waits for the listings.
+ */
 static void query_last_agent(struct manual_decision *d)
 {
 	d->is_asking = true;
@@ -639,16 +642,17 @@ static enum exit_code write_forgotten(void *arg, struct decision_log *log,
 
 /*
  * Check that the transaction may be forgotten: it must be mixed, or unfinished with --unfinished,
- * and must not depend on its last agent. If it may not, log why and return EXIT_NO. A mixed
- * transaction is then forgotten in its store, or if it has none, at its participants.
+ * and must not be in doubt. If it may not, log why and return EXIT_NO. A mixed transaction is then
+ * forgotten in its store, or if it has none, at its participants.
  */
 static enum exit_code prepare_to_forget(const struct resolve_config *c, struct decision_log *log,
 					const struct txn_entry *t, const char *gid)
 {
 	struct txn restored;
 
-	/* Its outcome still depends on whether the last agent has committed. */
-	if (!t->is_ended && txn_entry_restore(t, &restored) && restored.state == TXN_DECIDING) {
+	/* The original of this log may have committed it, or its last agent. */
+	if (decision_log_is_in_doubt(log, t) ||
+	    (!t->is_ended && txn_entry_restore(t, &restored) && restored.state == TXN_DECIDING)) {
 		log_error_hint(LOG_TEXT("%s: the transaction is undecided", gid),
 			       "run tpc-coord recover%s, or decide it with tpc-coord resolve",
 			       REPORT_SOURCE(c->log, NULL));
