@@ -138,8 +138,9 @@ static void archive_transaction(struct decision_log *l, struct txn_entry *t)
 	/* A damaged transaction cannot be archived, so remember that its epoch is incomplete. */
 	if (t->is_damaged && epoch_of(t) > l->damaged_epoch)
 		l->damaged_epoch = epoch_of(t);
-	/* An unnamed abort needs no entry, because a missing decision means abort. */
-	if (!t->is_damaged && (t->last == TXN_RECORD_COMMIT || t->description.is_named))
+	/* An unnamed abort needs no entry: a missing decision means abort, except before a gap. */
+	if (!t->is_damaged && (t->last == TXN_RECORD_COMMIT || t->description.is_named ||
+			       t->description.begun_ms / 1000 < l->archive.complete_from_s))
 		archive_add(&l->archive, t);
 	if (!t->is_damaged && txn_table_find_gid(&l->found, t->description.gid) != NULL)
 		clear_found(l); /* the cached lookup has an earlier attempt with this name */

@@ -445,7 +445,7 @@ static enum exit_code report_result(struct run_context *ctx, struct out *out)
 	if (ctx->own_transaction == NULL && ctx->earlier_has_other_plan && !frees_name)
 		return refuse_other_plan(ctx);
 	if (transaction_may_lack_commit(ctx->wait.transaction)) {
-		report_copied_log(gid);
+		(void)report_recovered(ctx->wait.transaction, ctx->config->is_json, out);
 		return EXIT_UNKNOWN;
 	}
 	reply_collect(ctx->wait.transaction, &reply, &texts);

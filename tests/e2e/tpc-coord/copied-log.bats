@@ -62,8 +62,10 @@ copy_with_x_undecided()
 	run -1 tpc-coord forget --log copy --unfinished x
 	run -120 tpc-coord outcome --log copy x
 	assert_output_has 'its log is a copy'
-	run -120 tpc-coord run --log copy --id x plan
-	assert_output_has 'its log is a copy'
+	run_tool tpc-coord run --log copy --id x plan
+	assert_status 120
+	assert_output_is $'x\topen\tpending:one,two'
+	assert_stderr_has 'its log is a copy'
 	for _ in 1 2; do
 		run_tool tpc-coord recover --log copy
 		ls state/tpc.*.0.x state/tpc.*.1.x
@@ -116,4 +118,18 @@ is_copy_usable()
 is_later_than()
 {
 	((EPOCHSECONDS > $1))
+}
+
+@test "copied log: a branch that is rolled back during its listing is not taken for a lost one" {
+	HOOK_LAST=prepare:two run -137 tpc-coord run --log log --jobs 1 --dry-run plan
+	cp -a log copy
+	mv hook plain
+	# The listing prints what it has found only after the transaction has ended.
+	# shellcheck disable=SC2016 # the quoted text is a script
+	printf '%s\n' '#!/bin/sh' '[ "$1" = list ] || exec ./plain "$@"' \
+		'until tpc-coord dump --log copy | grep -qw end; do :; done' 'cat listed' >hook
+	chmod +x hook
+	ls state >listed
+	tpc-coord recover --log copy -t 10m
+	assert_no_output ls state
 }
