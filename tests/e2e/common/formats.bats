@@ -222,7 +222,7 @@ open_tpc_gap()
 	export HOOK_DIR=$PWD/state
 	branch=$(ls state)
 	run -65 soon_after tpc-coord recover --log log
-	assert_output_has 'their decisions are unknown'
+	assert_output_has 'branches that are missing from the log'
 	[ -e "state/$branch" ]
 	soon_after tpc-coord resolve --log log --reason test --at exec:./hook "$branch" commit
 	soon_after tpc-coord recover --log log
