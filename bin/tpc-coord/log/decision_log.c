@@ -492,7 +492,7 @@ static int note_directory(struct decision_log *l, const char *dir, struct err *e
 	if (fd < 0)
 		return err_wrap(err, err_set_errno(err, fd), "cannot open %s", dir);
 	if (!identity_matches(fd, span_str(l->identity))) {
-		/* archive_note_gap would also distrust later transactions with a short retention. */
+		/* archive_note_gap would also distrust later orphans with a short retention. */
 		l->archive.complete_from_s =
 			num_max(l->archive.complete_from_s, clock_wall_ms() / 1000 + 1);
 		l->is_stale |= txn_table_has_presumed_abort(&l->table);
